@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
@@ -96,7 +96,7 @@ final class AuditedSwarm implements AutoCloseable {
     Local.SwarmState state() {
         return running()
                 .bus()
-                .ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                .ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(true))
                 .toCompletionStage()
                 .toCompletableFuture()
                 .join();

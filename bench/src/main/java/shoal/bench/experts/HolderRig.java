@@ -51,7 +51,7 @@ import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.experts.HolderClient;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.RunningNote;
@@ -78,8 +78,8 @@ final class HolderRig implements AutoCloseable {
     private final Path model;
     private final Path folder;
     private final LocalSwarm swarm;
-    private final StageHost host =
-            new StageHost(new ProfileReader().set("compute.device=cpu").read().compute());
+    private final StageRegistry host =
+            new StageRegistry(new ProfileReader().set("compute.device=cpu").read().compute());
     private final Stage stage;
     private @Nullable Process process;
     private @Nullable Metainfo metainfo;

@@ -22,7 +22,7 @@ import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 
 /**
  * Shoal's side of the race in a process of its own. It is fed fixed tokens, as llama-bench is: a random model's own would soon repeat, and
@@ -52,7 +52,7 @@ public final class PagingWorker {
                                 new DiskExperts(
                                         file,
                                         DiskExperts.outgrowsPageCache(
-                                                file.sizeBytes(), limit, StageHost.machineMemoryBytes())));
+                                                file.sizeBytes(), limit, StageRegistry.machineMemoryBytes())));
                 Stage stage = Architectures.open(
                         cache == null ? file : new PagedModel(file, cache),
                         Architectures.config(file.header()).allLayers(),

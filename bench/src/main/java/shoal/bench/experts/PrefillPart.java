@@ -29,7 +29,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.prefix.RemotePrefill;
+import shoal.verticles.prefix.RemotePrefillClient;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.FileHasher;
 
@@ -78,7 +78,7 @@ final class PrefillPart implements Part {
                             asker.name(),
                             local,
                             prompt,
-                            told -> new RemotePrefill(
+                            told -> new RemotePrefillClient(
                                     () -> client.connect(node),
                                     local.stage(),
                                     () -> local.kind(root),
@@ -107,7 +107,7 @@ final class PrefillPart implements Part {
             String asker,
             TimedModel local,
             int[] prompt,
-            Function<Consumer<RemotePrefill.Outcome>, RemotePrefill> remote,
+            Function<Consumer<RemotePrefillClient.Outcome>, RemotePrefillClient> remote,
             Setup setup,
             Report report) {
         PromptSource nobody = (_, _, _) -> null;
@@ -124,9 +124,9 @@ final class PrefillPart implements Part {
         var prefillNanos = new ArrayList<Long>();
         var declined = new ArrayList<TimedModel.Answer>();
         for (int round = 0; round < (setup.tiny() ? 1 : ROUNDS); round++) {
-            var outcome = new AtomicReference<RemotePrefill.Outcome>();
+            var outcome = new AtomicReference<RemotePrefillClient.Outcome>();
             TimedModel.Answer answer = local.answer(prompt, remote.apply(outcome::set));
-            RemotePrefill.Outcome told = Objects.requireNonNull(outcome.get());
+            RemotePrefillClient.Outcome told = Objects.requireNonNull(outcome.get());
             setup.progress().accept(asker + " asker: " + told.words());
             (told.nanos() > 0 ? chosen : declined).add(answer);
             if (told.nanos() > 0) {

@@ -18,7 +18,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.verticles.prefix.PrefixStore;
-import shoal.verticles.prefix.ShelvedPrompts;
+import shoal.verticles.prefix.DiskPrefixSource;
 import shoal.verticles.store.FileHasher;
 
 /** How soon a kept prefix is ready in a model that was just opened, beside the time that reading its tokens takes. */
@@ -56,7 +56,7 @@ final class PrefixPart implements Part {
         try (var second = new TimedModel(model, null, 0)) {
             var shelf = new PrefixStore(made, report::fail);
             TimedModel.Answer again = second.answer(
-                    prompt, new ShelvedPrompts(shelf, second.stage(), () -> second.kind(root), report::fail));
+                    prompt, new DiskPrefixSource(shelf, second.stage(), () -> second.kind(root), report::fail));
             if (again.supplied() != count || !again.tokens().equals(expected)) {
                 report.fail(
                         "the kept prefix gave " + again.supplied() + " of " + count + " tokens, or another answer.");

@@ -25,8 +25,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Registered;
-import shoal.verticles.peer.Traffic;
+import shoal.verticles.peer.RelayRegistration;
+import shoal.verticles.peer.TrafficCounters;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** The product's endpoint without a role, in one home of the lab. It answers each line of its input with one that begins with "=". */
@@ -92,7 +92,7 @@ public final class HomePeer {
 
     private String register(Endpoint relay) {
         endpoint.useRelays(List.of(relay));
-        Registered registered = endpoint.awaitRelay(relay).await();
+        RelayRegistration registered = endpoint.awaitRelay(relay).await();
         return endpoint.nodeId() + " " + registered.observed();
     }
 
@@ -122,7 +122,7 @@ public final class HomePeer {
         if (!(frame instanceof Frame.PieceData data) || !data.data().equals(piece)) {
             throw new IllegalStateException("other bytes came than were sent");
         }
-        Traffic traffic = peer().traffic();
+        TrafficCounters traffic = peer().traffic();
         return traffic.directBytes() + " " + traffic.relayedBytes();
     }
 

@@ -12,7 +12,7 @@ import shoal.bridge.hash.BlockHashers;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
@@ -52,11 +52,11 @@ public final class WarmReceiver {
             await(vertx.deployVerticle(new PieceFetcherVerticle(
                     Environment.ofProcess(), endpoint, store, bus, profile, List.of(Endpoint.parse(arguments[0])))));
             var first = new AtomicLong();
-            bus.listen(Addresses.PIECES_VERIFIED, _ -> first.compareAndSet(0, System.nanoTime()));
+            bus.listen(BusAddresses.PIECES_VERIFIED, _ -> first.compareAndSet(0, System.nanoTime()));
             for (String hash : Arrays.asList(arguments).subList(2, arguments.length)) {
                 first.set(0);
                 long start = System.nanoTime();
-                await(bus.ask(Addresses.FETCH, new Local.FetchFile(Hash256.parse(hash), hash, List.of())));
+                await(bus.ask(BusAddresses.FETCH, new Local.FetchFile(Hash256.parse(hash), hash, List.of())));
                 long end = System.nanoTime();
                 System.out.printf(Locale.ROOT, "%.3f %.3f%n", (first.get() - start) / 1e6, (end - start) / 1e6);
             }

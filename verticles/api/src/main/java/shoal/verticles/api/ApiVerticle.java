@@ -58,14 +58,14 @@ import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.api.routing.CoordinatorProxyClient;
 import shoal.verticles.api.routing.CoordinatorProxyServer;
 import shoal.verticles.api.routing.RequestQueues;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.trace.Tracer;
 
@@ -74,7 +74,7 @@ public final class ApiVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ApiVerticle.class);
 
     private final Environment environment;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Profile.Api settings;
@@ -98,13 +98,13 @@ public final class ApiVerticle extends VerticleBase {
     private int port;
 
     /** @param key that clients must send, or null if any client may ask */
-    public ApiVerticle(Environment environment, Peers endpoint, CommandBus bus, Profile profile, @Nullable String key) {
+    public ApiVerticle(Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, @Nullable String key) {
         this(environment, endpoint, bus, profile, key, KeepAliveTimer.INTERVAL);
     }
 
     ApiVerticle(
             Environment environment,
-            Peers endpoint,
+            PeerNetwork endpoint,
             CommandBus bus,
             Profile profile,
             @Nullable String key,
@@ -174,7 +174,7 @@ public final class ApiVerticle extends VerticleBase {
         var inner = new CoordinatorProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
-        bus.answerLocally(Addresses.INTAKE, intake -> requests.steer(vertx, intake));
+        bus.answerLocally(BusAddresses.INTAKE, intake -> requests.steer(vertx, intake));
         var visitors = new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE);
         var router = new RequestBurstPacer(vertx, routes(inner, own, metrics, visitors));
         return listen(

@@ -14,7 +14,7 @@ import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.CoordinatorProxyServer;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -30,7 +30,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
     private Future<?> prefetch(RoutingContext request, ObjectNode body, ModelCard model) {
         return models.here()
                 .require(model)
-                .ask(Addresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
+                .ask(BusAddresses.ANNOUNCE_PROMPT, new Local.AnnouncePrompt(text(body)))
                 // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
                 .map(told -> CoordinatorProxyServer.asksOnly(request.request()) || isOfPerson(request)
                         ? new Local.ExpertPredictorReport(
@@ -71,7 +71,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
         }
         return models.here()
                 .require(model)
-                .ask(Addresses.GATEKEEPER, new Local.AskExpertPredictor(clusters))
+                .ask(BusAddresses.GATEKEEPER, new Local.AskExpertPredictor(clusters))
                 .onSuccess(told -> write(request, told));
     }
 

@@ -23,7 +23,7 @@ import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -76,7 +76,7 @@ record StatusRoutes(
     private void nodes(RoutingContext request) {
         atCoordinator(
                 request,
-                here -> here.ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                here -> here.ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(true))
                         .onSuccess(state -> JsonResponses.write(
                                 request,
                                 200,
@@ -147,7 +147,7 @@ record StatusRoutes(
         Local.AskPlan wish = ClusterInfoRoutes.askPlan(request);
         atCoordinator(
                 request,
-                here -> here.ask(Addresses.PLAN, wish)
+                here -> here.ask(BusAddresses.PLAN, wish)
                         .onSuccess(plan -> JsonResponses.write(request, 200, ClusterInfoRoutes.plan(plan))));
     }
 
@@ -162,7 +162,7 @@ record StatusRoutes(
                 request,
                 here -> bodies.read(request)
                         .compose(body -> here.ask(
-                                Addresses.PROOF,
+                                BusAddresses.PROOF,
                                 ClusterInfoRoutes.askProof(body, models.clusterView().user(request))))
                         .onSuccess(proof -> JsonResponses.write(request, 200, ClusterInfoRoutes.proof(proof))));
     }
@@ -225,7 +225,7 @@ record StatusRoutes(
 
     private void metrics(RoutingContext request) {
         Future.all(bus.coordinators().stream()
-                        .map(each -> each.ask(Addresses.WORK, new Local.AskWork()))
+                        .map(each -> each.ask(BusAddresses.WORK, new Local.AskWork()))
                         .toList())
                 .map(all ->
                         all.<Local.Work>list().stream().reduce(Local.Work::and).orElse(Local.Work.NONE))

@@ -46,7 +46,7 @@ import shoal.verticles.api.http.FailureHandler;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -69,7 +69,7 @@ final class ApiVerticleTest {
     private ApiVerticle api;
     private String url;
     private final CommandBus bus = CommandBus.install(vertx);
-    private final CompletableFuture<Addresses.Topic<Local.GenerationNews>> started = new CompletableFuture<>();
+    private final CompletableFuture<BusAddresses.Topic<Local.GenerationNews>> started = new CompletableFuture<>();
 
     @BeforeEach
     void open() {
@@ -87,8 +87,8 @@ final class ApiVerticleTest {
                         QuicEndpoint.PROTOCOL)));
         var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
         FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
-        bus.answerLocally(Addresses.START_GENERATION, start -> {
-            started.complete(Addresses.generation(start.id()));
+        bus.answerLocally(BusAddresses.START_GENERATION, start -> {
+            started.complete(BusAddresses.generation(start.id()));
             return Future.succeededFuture(
                     new Local.GenerationAccepted("m", new Local.Tokenized(List.of(1), _ -> new byte[0])));
         });

@@ -11,7 +11,7 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Inventory;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
@@ -25,8 +25,8 @@ final class FixedPicture {
 
     static void answer(
             CommandBus bus, NodeId self, Supplier<Local.SwarmState> states, Supplier<List<SwarmModel>> models) {
-        bus.answerLocally(Addresses.SWARM_STATE, _ -> Future.succeededFuture(states.get()));
-        bus.answerLocally(Addresses.PICTURE, _ -> {
+        bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.succeededFuture(states.get()));
+        bus.answerLocally(BusAddresses.PICTURE, _ -> {
             Local.SwarmState state = states.get();
             var card = new CoordinatorCard(
                     self,

@@ -30,7 +30,7 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -94,7 +94,7 @@ final class NamesTest {
                         .map(each ->
                                 new SwarmModel(each.getKey(), each.getValue(), null, null, null, Instant.EPOCH, true))
                         .toList());
-        bus.answerLocally(Addresses.START_GENERATION, start -> {
+        bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started = start;
             return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
         });

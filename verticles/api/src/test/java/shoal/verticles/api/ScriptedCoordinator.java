@@ -18,7 +18,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingState;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -78,13 +78,13 @@ final class ScriptedCoordinator implements AutoCloseable {
         var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
         FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
-        bus.answerLocally(Addresses.START_GENERATION, this::generate);
-        bus.answerLocally(Addresses.JOURNAL, _ -> Future.succeededFuture(new Local.InJournal(null)));
-        bus.answerLocally(Addresses.TOKENIZE, wish -> {
+        bus.answerLocally(BusAddresses.START_GENERATION, this::generate);
+        bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new Local.InJournal(null)));
+        bus.answerLocally(BusAddresses.TOKENIZE, wish -> {
             asked.add(wish);
             return Future.succeededFuture(PROMPT);
         });
-        bus.answerLocally(Addresses.EMBED, wish -> {
+        bus.answerLocally(BusAddresses.EMBED, wish -> {
             asked.add(wish);
             return Future.succeededFuture(new Local.Embedded(List.of(new float[] {1, 2}), 1));
         });
@@ -98,7 +98,7 @@ final class ScriptedCoordinator implements AutoCloseable {
         var logprob = new Local.Logprob(5, "é".getBytes(StandardCharsets.UTF_8), -1);
         for (ReplyEvent event : reply) {
             bus.tell(
-                    Addresses.generation(start.id()),
+                    BusAddresses.generation(start.id()),
                     new Local.GenerationNews.Piece(
                             List.of(event),
                             start.logprobs() ? List.of(logprob, logprob) : List.of(),
@@ -107,7 +107,7 @@ final class ScriptedCoordinator implements AutoCloseable {
                             -1));
         }
         bus.tell(
-                Addresses.generation(start.id()),
+                BusAddresses.generation(start.id()),
                 new Local.GenerationNews.Ended(
                         List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
         return Future.succeededFuture(new Local.GenerationAccepted("m", PROMPT));

@@ -15,27 +15,27 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Ledger;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** A machine's part in installs and upgrades. It only hands bytes on: nothing here changes the Shoal that runs. One event loop. */
 public final class ProgramDesk {
     /** The first answer waits for some hundred megabytes to be hashed. */
     private static final Duration ANSWER = Duration.ofSeconds(60);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final InstallServer server;
     private @Nullable ProgramFiles files;
 
-    public ProgramDesk(Peers peers, CommandBus bus, SwarmBook book) {
+    public ProgramDesk(PeerNetwork peers, CommandBus bus, SwarmBook book) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -53,9 +53,9 @@ public final class ProgramDesk {
     }
 
     public void answerMembers() {
-        bus.answerLocally(Addresses.PROGRAM, _ -> peers.vertx().executeBlocking(() -> files().program(), false));
+        bus.answerLocally(BusAddresses.PROGRAM, _ -> peers.vertx().executeBlocking(() -> files().program(), false));
         bus.answerLocally(
-                Addresses.PROGRAM_PART,
+                BusAddresses.PROGRAM_PART,
                 wish -> peers.vertx()
                         .executeBlocking(
                                 () -> new Reply.ProgramPart(

@@ -24,7 +24,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.peer.DialFailure;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Finds an event bus that cannot be reached. Its machine joins all the same, by connections that it opens itself, and then hears no
@@ -36,7 +36,7 @@ final class BusReach extends VerticleBase {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(15);
     private static final Logger LOG = LoggerFactory.getLogger(BusReach.class);
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final Profile.Cluster cluster;
     private final Role role;
     private final Endpoint bus;
@@ -50,7 +50,7 @@ final class BusReach extends VerticleBase {
      * @param bypass turns to QUIC for a peer, and tells whether it could
      */
     BusReach(
-            Peers endpoint,
+            PeerNetwork endpoint,
             Profile.Cluster cluster,
             Role role,
             Endpoint bus,

@@ -16,7 +16,7 @@ import shoal.bridge.model.Stage;
 import shoal.codec.command.Abilities;
 import shoal.codec.command.Command;
 import shoal.verticles.audit.AuditVerticle;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.command.CommandVerticle;
@@ -27,12 +27,12 @@ import shoal.verticles.group.GroupHost;
 import shoal.verticles.group.GroupVerticle;
 import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
-import shoal.verticles.inferencestage.StageHost;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.inferencestage.StageRegistry;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.power.Battery;
 import shoal.verticles.power.CourtesyVerticle;
-import shoal.verticles.prefix.CacheRetention;
-import shoal.verticles.prefix.PrefillVerticle;
+import shoal.verticles.prefix.KvCacheRetention;
+import shoal.verticles.prefix.RemotePrefillVerticle;
 import shoal.verticles.prefix.PrefixVerticle;
 import shoal.verticles.projector.ProjectorVerticle;
 import shoal.verticles.quic.QuicEndpoint;
@@ -49,13 +49,13 @@ final class ComputePart {
 
     private final Machine machine;
     private final Machine.Probes probes;
-    private final CacheRetention caches;
+    private final KvCacheRetention caches;
     private final List<String> deployments = new ArrayList<>();
 
     /** What each coordinator's draft model takes of the memory, which new stages must hear again. */
     private final Map<Integer, Long> draftBytes = new ConcurrentHashMap<>();
 
-    private volatile StageHost stages;
+    private volatile StageRegistry stages;
     private volatile GpuState gpu;
     private volatile boolean hasStarted;
     private volatile CompletableFuture<CommandVerticle.Offer> offer = new CompletableFuture<>();
@@ -65,7 +65,7 @@ final class ComputePart {
         this.probes = probes;
         stages = open(machine.profile());
         gpu = findGpu(machine.profile());
-        caches = new CacheRetention(
+        caches = new KvCacheRetention(
                 machine.environment(),
                 machine.profile(),
                 machine.membership().records(),
@@ -76,8 +76,8 @@ final class ComputePart {
                         : 0);
     }
 
-    private StageHost open(Profile profile) {
-        return new StageHost(profile.compute(), profile.store().directoryPath(), probes.kernels());
+    private StageRegistry open(Profile profile) {
+        return new StageRegistry(profile.compute(), profile.store().directoryPath(), probes.kernels());
     }
 
     private GpuState findGpu(Profile profile) {
@@ -88,7 +88,7 @@ final class ComputePart {
         return gpu;
     }
 
-    StageHost stages() {
+    StageRegistry stages() {
         return stages;
     }
 
@@ -113,10 +113,10 @@ final class ComputePart {
                         file.path(),
                         file.piecesRoot(),
                         file.metainfo().infoHash().hash(),
-                        StageHost.layersOf(file.path()),
+                        StageRegistry.layersOf(file.path()),
                         pinned,
                         null));
-                files.hold(file.piecesRoot(), "layers " + StageHost.layersOf(file.path()));
+                files.hold(file.piecesRoot(), "layers " + StageRegistry.layersOf(file.path()));
                 LOG.info("[SHARD] ✓✓✓ SHARD {} LOADED BEFORE JOINING NETWORK ✓✓✓", pinned);
                 LOG.info("[SHARD]   Path: {}", file.path());
                 return;
@@ -129,7 +129,7 @@ final class ComputePart {
         machine.running()
                 .bus()
                 .listenToAll(
-                        Addresses.DRAFT_BYTES,
+                        BusAddresses.DRAFT_BYTES,
                         (coordinator, bytes) -> draftBytes.compute(coordinator, (_, _) -> bytes == 0 ? null : bytes));
         Machine.Running running = machine.running();
         running.deploy(caches.verticle(running.peers(), running.bus()));
@@ -142,13 +142,13 @@ final class ComputePart {
         QuicEndpoint quic = running.peers();
         CommandBus bus = running.bus();
         ShardStore files = running.store();
-        Peers probed = probes.peers().apply(quic);
-        StageHost host = stages;
+        PeerNetwork probed = probes.peers().apply(quic);
+        StageRegistry host = stages;
         host.guardBy(files.integrity()::findOverwritten);
         var all = new ArrayList<Deployable>(List.of(
                 quic.beside(new InferenceStageVerticle(probed, bus, profile, host).tracedBy(machine.tracer())),
                 new AuditVerticle(quic, bus, profile, files, probes.kernels()),
-                new PrefillVerticle(quic, bus, profile, host.order()),
+                new RemotePrefillVerticle(quic, bus, profile, host.order()),
                 quic.beside(new HoldersVerticle(quic, bus, profile, files, host.experts())),
                 new PrefixVerticle(probed, bus, profile, files, caches.store()),
                 new ShardLoaderVerticle(environment, quic, bus, profile, files, host.experts()),
@@ -164,7 +164,7 @@ final class ComputePart {
         }
         all.forEach(verticle -> deployments.add(running.deploy(verticle)));
         draftBytes.forEach(
-                (coordinator, bytes) -> bus.ofCoordinator(coordinator).tell(Addresses.DRAFT_BYTES, bytes));
+                (coordinator, bytes) -> bus.ofCoordinator(coordinator).tell(BusAddresses.DRAFT_BYTES, bytes));
         offer.complete(new CommandVerticle.Offer(
                 machine.membership().name(),
                 host.memoryBytes(),
@@ -178,7 +178,7 @@ final class ComputePart {
     }
 
     /** It reads the folders of prefixes, since commands add files there. */
-    private List<String> abilities(StageHost host) {
+    private List<String> abilities(StageRegistry host) {
         var all = new ArrayList<>(host.architectures());
         try {
             caches.store().modelsInF16().stream()
@@ -206,7 +206,7 @@ final class ComputePart {
                     next.equals(machine.profile()) ? "the GPU is tried" : "a setting has changed");
         }
         // The layers are dropped behind the present micro-batch, however long that takes.
-        running.bus().await(running.bus().ask(Addresses.UNLOAD_ALL, true));
+        running.bus().await(running.bus().ask(BusAddresses.UNLOAD_ALL, true));
         while (!deployments.isEmpty()) {
             // This has no deadline either, since an audit or a speed trial may still compute.
             running.bus().await(running.peers().vertx().undeploy(deployments.removeLast()));
@@ -215,7 +215,7 @@ final class ComputePart {
         Profile opened = refusal.isEmpty() ? next : machine.profile();
         gpu = findGpu(opened);
         deploy(opened);
-        running.bus().tell(Addresses.MEMORY_OFFERED, stages.memoryBytes());
+        running.bus().tell(BusAddresses.MEMORY_OFFERED, stages.memoryBytes());
         running.bus().broadcast(running.peers().nodeId(), new Command.NodeReady());
         return refusal;
     }

@@ -5,10 +5,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Milestone;
+import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -27,10 +27,10 @@ final class Events {
 
     void listenTo(CommandBus bus) {
         bus.listen(
-                Addresses.MILESTONE,
+                BusAddresses.MILESTONE,
                 reached -> emit("step", Map.of("number", stepNumber(reached.milestone()), "text", reached.text())));
         bus.listen(
-                Addresses.FETCH_PROGRESS,
+                BusAddresses.FETCH_PROGRESS,
                 progress -> emit(
                         "progress",
                         Map.of(
@@ -43,7 +43,7 @@ final class Events {
                                 "bytes",
                                 Local.Source.named(progress.bytesBySource()))));
         bus.listen(
-                Addresses.SWARM_READY,
+                BusAddresses.SWARM_READY,
                 ready -> emit(
                         "swarm_ready",
                         Map.of(
@@ -54,7 +54,7 @@ final class Events {
                                 "spares",
                                 stages(ready.spares()))));
         bus.listen(
-                Addresses.EXPERTS_PAGED,
+                BusAddresses.EXPERTS_PAGED,
                 paged -> emit(
                         "experts",
                         Map.of(
@@ -90,7 +90,7 @@ final class Events {
     }
 
     /** The demo shows these numbers, and programs that read the lines rely on them. */
-    private static int stepNumber(Milestone milestone) {
+    private static int stepNumber(StartupMilestone milestone) {
         return switch (milestone) {
             case STARTED_EMPTY -> 1;
             case DHT_JOINED -> 2;

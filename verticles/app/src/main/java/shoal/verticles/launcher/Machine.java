@@ -27,11 +27,11 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.EnvelopeStreams;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Milestone;
+import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.Variable;
@@ -43,7 +43,7 @@ import shoal.verticles.gpu.GpuState;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.EventLoopWatch;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.KnownTorrents;
@@ -100,7 +100,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     }
 
     /** Lets a test or a bench stand between the stages and their network, or their kernels. */
-    record Probes(UnaryOperator<Peers> peers, UnaryOperator<Kernels> kernels) {
+    record Probes(UnaryOperator<PeerNetwork> peers, UnaryOperator<Kernels> kernels) {
         static final Probes NONE = new Probes(UnaryOperator.identity(), UnaryOperator.identity());
     }
 
@@ -255,10 +255,10 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private void startParts(Running now, SavedTable table) throws IOException {
         CommandBus bus = now.bus();
         if (membership.role() == Role.NODE && now.store().list().isEmpty()) {
-            bus.tell(Addresses.MILESTONE, new Local.Reached(Milestone.STARTED_EMPTY, "starts without shard files"));
+            bus.tell(BusAddresses.MILESTONE, new Local.Reached(StartupMilestone.STARTED_EMPTY, "starts without shard files"));
         }
-        bus.listen(Addresses.SWARM_READY, news -> served.complete(news.model()));
-        bus.listen(Addresses.DEVICE_LOST, gone -> fail(gone.message()));
+        bus.listen(BusAddresses.SWARM_READY, news -> served.complete(news.model()));
+        bus.listen(BusAddresses.DEVICE_LOST, gone -> fail(gone.message()));
         ServerKeys keys =
                 membership.serverKeys(profile.api()).follow(now.peers().vertx());
         tracker = has(Part.RENDEZVOUS) && profile.tracker().enabled()
@@ -305,7 +305,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
                 membership.limit(running().store(), next.store().quotaBytes());
             }
             if (!next.api().equals(profile.api())) {
-                running().bus().tell(Addresses.KEEP_ALIVE, next.api().keepAliveSeconds());
+                running().bus().tell(BusAddresses.KEEP_ALIVE, next.api().keepAliveSeconds());
             }
             profile = next;
         }
@@ -465,7 +465,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
                 coordinators.close(); // They would keep it waiting where no other machine is left.
             }
             now.bus()
-                    .ask(Addresses.LEAVE, new Local.Leave())
+                    .ask(BusAddresses.LEAVE, new Local.Leave())
                     .toCompletionStage()
                     .toCompletableFuture()
                     .orTimeout(profile.cluster().drainSeconds() + DRAIN.toSeconds(), TimeUnit.SECONDS)

@@ -29,16 +29,16 @@ import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.guard.HeartbeatVerticle;
 import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.Gossip;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.power.AwakeVerticle;
 import shoal.verticles.power.SleepLock;
-import shoal.verticles.prefix.PrefillVerticle;
+import shoal.verticles.prefix.RemotePrefillVerticle;
 import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.scrub.ScrubVerticle;
@@ -81,7 +81,7 @@ final class MachineVerticles {
         all.add(new ScrubVerticle(bus, files.integrity(), this::isIdle, ScrubVerticle.INTERVAL)
                 .yieldingUnless(time -> compute == null || compute.stages().isQuietFor(time)));
         all.add(new WakeVerticle(quic, bus, profile, role));
-        Role announced = membership.admission() instanceof Admission admission ? admission.role(role) : role;
+        Role announced = membership.admission() instanceof PeerAuthorizer admission ? admission.role(role) : role;
         all.add(new DhtVerticle(
                         quic,
                         bus,
@@ -138,7 +138,7 @@ final class MachineVerticles {
     /** A machine that computes no layers still passes prefills on, hands out experts from its disk, or audits. */
     List<Deployable> withoutCompute(UnaryOperator<Kernels> aroundKernels) {
         var all = new ArrayList<Deployable>();
-        all.add(new PrefillVerticle(quic, bus, profile, null));
+        all.add(new RemotePrefillVerticle(quic, bus, profile, null));
         if (machine.has(Part.SEEDER)) {
             all.add(quic.beside(new HoldersVerticle(quic, bus, profile, files, null)));
         }
@@ -176,7 +176,7 @@ final class MachineVerticles {
         }
         var nothing = new CommandVerticle.Offer(
                 membership.name(),
-                StageHost.machineMemoryBytes(),
+                StageRegistry.machineMemoryBytes(),
                 "none",
                 List.of(),
                 List::of,

@@ -16,7 +16,7 @@ import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.store.ShardStore;
 
 /** How a {@link Machine} belongs to its swarm: by a role's profile, or by a roster. The steps of a start stand in their order. */
@@ -45,7 +45,7 @@ public interface Membership {
     String name();
 
     /** Judges other machines; null in a cluster without invitations. */
-    @Nullable Admission admission();
+    @Nullable PeerAuthorizer admission();
 
     /** The swarm's records; null in a cluster without invitations. */
     default @Nullable SwarmBook records() {

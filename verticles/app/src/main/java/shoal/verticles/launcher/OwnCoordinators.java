@@ -10,11 +10,11 @@ import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Runner;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.CoordinatorVerticle;
-import shoal.verticles.coordinator.groups.GroupOrders;
+import shoal.verticles.coordinator.groups.TensorParallelAssignments;
 import shoal.verticles.coordinator.model.ModelOrigin;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.quic.QuicEndpoint;
@@ -26,7 +26,7 @@ public final class OwnCoordinators {
     private final Environment environment;
     private final Machine.Running process;
     private final Tracer tracer;
-    private final GroupOrders groups = new GroupOrders();
+    private final TensorParallelAssignments groups = new TensorParallelAssignments();
     private final List<Deployed> running = new CopyOnWriteArrayList<>();
     private int indexes;
     private boolean closed;
@@ -47,7 +47,7 @@ public final class OwnCoordinators {
                 new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(
-                                Addresses.PICTURE_NEWS,
+                                BusAddresses.PICTURE_NEWS,
                                 new ResidencyInput.Cards(
                                         process.peers().nodeId(),
                                         Stream.ofNullable(runner.card()).toList())));
@@ -80,12 +80,12 @@ public final class OwnCoordinators {
     }
 
     public void steer(ResidencyEffect.Steer order) {
-        find(order.file()).ifPresent(each -> each.bus().tell(Addresses.STEER, order));
+        find(order.file()).ifPresent(each -> each.bus().tell(BusAddresses.STEER, order));
     }
 
     public synchronized void stop(ResidencyEffect.Stop order) {
         find(order.file()).ifPresent(each -> {
-            process.await(each.bus().ask(Addresses.RETIRE, order).otherwiseEmpty());
+            process.await(each.bus().ask(BusAddresses.RETIRE, order).otherwiseEmpty());
             undeploy(each);
         });
     }

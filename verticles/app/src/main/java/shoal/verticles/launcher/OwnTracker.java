@@ -18,7 +18,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
@@ -91,7 +91,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
         Set<Hash256> told = ConcurrentHashMap.newKeySet();
         Consumer<Hash256> tell = infoHash -> {
             if (told.add(infoHash)) {
-                bus.ask(Addresses.LINK_OF, infoHash)
+                bus.ask(BusAddresses.LINK_OF, infoHash)
                         .compose(_ -> vertx.executeBlocking(() -> version.apply(store.torrents()
                                         .variants(store.find(new InfoHash(infoHash))
                                                 .orElseThrow()))
@@ -101,7 +101,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
                                 LOG.debug("{} has no link: {}", infoHash.toShortHex(), failure.getMessage()));
             }
         };
-        bus.listen(Addresses.FILE_SEEDED, file -> tell.accept(file.infoHash()));
+        bus.listen(BusAddresses.FILE_SEEDED, file -> tell.accept(file.infoHash()));
         store.list().stream()
                 .filter(StoredFile::isWhole)
                 .forEach(file -> tell.accept(file.metainfo().infoHash().hash()));

@@ -6,7 +6,7 @@ import io.vertx.core.http.HttpServerRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
@@ -52,7 +52,7 @@ final class ProbeServer extends VerticleBase {
     private Future<Boolean> isReady() {
         return role != Role.COORDINATOR
                 ? Future.succeededFuture(true)
-                : bus.ask(Addresses.WORK, new Local.AskWork())
+                : bus.ask(BusAddresses.WORK, new Local.AskWork())
                         .map(work -> work.duty() != Local.Duty.NOT_READY)
                         .otherwise(false);
     }

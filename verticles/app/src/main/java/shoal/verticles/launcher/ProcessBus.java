@@ -13,9 +13,9 @@ import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.BusBridge;
-import shoal.verticles.bus.Cluster;
+import shoal.verticles.bus.ClusteredEventBus;
 import shoal.verticles.bus.EnvelopeStreams;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -38,7 +38,7 @@ final class ProcessBus {
     private final @Nullable ClusterSecret secret;
     private final Vertx vertx;
     private final OwnAddresses.@Nullable Choice addresses;
-    private volatile @Nullable Cluster cluster;
+    private volatile @Nullable ClusteredEventBus cluster;
     private @Nullable Future<?> opening;
     private boolean closed;
 
@@ -62,7 +62,7 @@ final class ProcessBus {
         this.self = self;
         this.secret = secret;
         this.addresses = addresses;
-        Cluster joined = addresses == null ? null : join(addresses, members, secret);
+        ClusteredEventBus joined = addresses == null ? null : join(addresses, members, secret);
         cluster = joined;
         vertx = joined != null ? joined.vertx() : LibraryLoading.toItsEnd(ElasticWorkers::vertx);
         if (addresses != null
@@ -78,10 +78,10 @@ final class ProcessBus {
         }
     }
 
-    private Cluster join(OwnAddresses.Choice own, List<Endpoint> members, @Nullable ClusterSecret shared) {
-        return Machine.awaitWithoutBus(Cluster.join(
+    private ClusteredEventBus join(OwnAddresses.Choice own, List<Endpoint> members, @Nullable ClusterSecret shared) {
+        return Machine.awaitWithoutBus(ClusteredEventBus.join(
                 new VertxOptions().setPreferNativeTransport(true),
-                new Cluster.Settings(
+                new ClusteredEventBus.Settings(
                         self,
                         profile.cluster().name(),
                         OwnAddresses.text(own.bind()),
@@ -103,8 +103,8 @@ final class ProcessBus {
                 quic,
                 process.bus(),
                 profile.cluster().name(),
-                node -> cluster instanceof Cluster joined && joined.knows(node));
-        if (cluster instanceof Cluster joined && addresses != null) {
+                node -> cluster instanceof ClusteredEventBus joined && joined.knows(node));
+        if (cluster instanceof ClusteredEventBus joined && addresses != null) {
             // This comes first: a welcome with commands and no members means that there is no bus.
             attach(process, streams, joined, addresses);
         } else {
@@ -116,12 +116,12 @@ final class ProcessBus {
         return streams;
     }
 
-    private void attach(Machine.Running process, EnvelopeStreams streams, Cluster joined, OwnAddresses.Choice own) {
+    private void attach(Machine.Running process, EnvelopeStreams streams, ClusteredEventBus joined, OwnAddresses.Choice own) {
         QuicEndpoint quic = process.peers();
         process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
         quic.askForBus();
         quic.tellBusMembers(joined::members);
-        joined.onMemberLost(node -> process.bus().tell(Addresses.MEMBER_LOST, new Local.MemberLost(node)));
+        joined.onMemberLost(node -> process.bus().tell(BusAddresses.MEMBER_LOST, new Local.MemberLost(node)));
         if (!own.bind().isLoopbackAddress()) {
             LOG.info(
                     "others are told UDP {}, and TCP {} and {}",
@@ -134,7 +134,7 @@ final class ProcessBus {
     /** Founds the bus, once. If that fails, roles take their commands by QUIC. Any thread may call it. */
     synchronized Future<?> open(Machine.Running process, EnvelopeStreams streams) {
         if (opening == null) {
-            Promise<Cluster> founded = Promise.promise();
+            Promise<ClusteredEventBus> founded = Promise.promise();
             // On a worker, the second Vert.x and its verticles would be tied to the caller's context.
             Thread.ofPlatform().daemon().name("event bus").start(() -> {
                 try {
@@ -150,10 +150,10 @@ final class ProcessBus {
         return opening;
     }
 
-    private Cluster found(Machine.Running process, EnvelopeStreams streams) throws IOException {
+    private ClusteredEventBus found(Machine.Running process, EnvelopeStreams streams) throws IOException {
         OwnAddresses.Choice own = new OwnAddresses(profile).choose(null);
         // The bus carries commands, and loopback is open to every account and every forwarder.
-        Cluster joined =
+        ClusteredEventBus joined =
                 join(own, List.of(), secret == null ? environment.localSecret().findOrMake() : secret);
         synchronized (this) {
             if (closed) {
@@ -170,7 +170,7 @@ final class ProcessBus {
     /** Closes Vert.x, and leaves the bus. */
     synchronized Future<?> close() {
         closed = true;
-        Cluster joined = cluster;
+        ClusteredEventBus joined = cluster;
         return joined == null
                 ? vertx.close()
                 : joined.vertx() == vertx ? joined.leave() : Future.join(joined.leave(), vertx.close());

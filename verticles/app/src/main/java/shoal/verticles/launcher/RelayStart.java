@@ -10,8 +10,8 @@ import shoal.codec.relay.RelayBudget;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.quic.RelayPolicy;
 
@@ -38,7 +38,7 @@ public final class RelayStart {
         return serving.compose(_ -> offering(quic, bootstraps, named)).compose(found -> {
             List<Endpoint> all = Stream.concat(named.stream(), found.stream())
                     .distinct()
-                    .limit(Peers.MAX_RELAYS)
+                    .limit(PeerNetwork.MAX_RELAYS)
                     .toList();
             quic.useRelays(all);
             return Future.join(all.stream().map(quic::awaitRelay).toList())
@@ -59,13 +59,13 @@ public final class RelayStart {
     }
 
     /** A bootstrap that does not answer now is kept, since it may come up later or answer over TCP. */
-    private static Future<List<Endpoint>> offering(Peers peers, List<Endpoint> bootstraps, List<Endpoint> named) {
+    private static Future<List<Endpoint>> offering(PeerNetwork peers, List<Endpoint> bootstraps, List<Endpoint> named) {
         var kept = new ArrayList<Future<List<Endpoint>>>();
         for (Endpoint each : bootstraps) {
-            if (each.peer() == null && !Reach.namesThisMachine(each) && !named.contains(each)) {
+            if (each.peer() == null && !AddressScopes.namesThisMachine(each) && !named.contains(each)) {
                 kept.add(peers.connect(each)
                         .timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
-                        .map(peer -> peer.has(Feature.RELAY) && !Reach.namesThisMachine(peer.remote()))
+                        .map(peer -> peer.has(Feature.RELAY) && !AddressScopes.namesThisMachine(peer.remote()))
                         .otherwise(true)
                         .map(offers -> offers ? List.of(each) : List.of()));
             }

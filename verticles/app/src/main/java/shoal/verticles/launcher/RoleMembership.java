@@ -17,7 +17,7 @@ import shoal.verticles.dht.SavedTable;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.store.ShardStore;
 
 /** A rendezvous, node or coordinator, which asks the bootstrap of its profile for the way into its cluster. */
@@ -51,7 +51,7 @@ public final class RoleMembership implements Membership {
     }
 
     @Override
-    public @Nullable Admission admission() {
+    public @Nullable PeerAuthorizer admission() {
         return null;
     }
 

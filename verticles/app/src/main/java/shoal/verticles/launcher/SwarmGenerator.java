@@ -20,12 +20,12 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Coordinators;
+import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.prefix.PrefillSearch;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.prefix.PrefillNodeSearch;
 import shoal.verticles.torrent.webrtc.TabGenerator;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -40,11 +40,11 @@ final class SwarmGenerator implements TabGenerator {
     private static final long LOOK_SECONDS = 3;
     private static final int MAX_LINE_BYTES = 512 << 10;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
 
-    SwarmGenerator(Peers peers, CommandBus bus, Profile profile) {
+    SwarmGenerator(PeerNetwork peers, CommandBus bus, Profile profile) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
@@ -61,11 +61,11 @@ final class SwarmGenerator implements TabGenerator {
 
     @Override
     public Future<FrameStream> reader(Hash256 model) {
-        return PrefillSearch.open(peers, bus, profile, model);
+        return PrefillNodeSearch.open(peers, bus, profile, model);
     }
 
     private Future<List<Contact>> coordinators() {
-        return Coordinators.listed(bus, profile.cluster().name(), peers.nodeId())
+        return CoordinatorDiscovery.listed(bus, profile.cluster().name(), peers.nodeId())
                 .map(all -> Stream.concat(bus.coordinators().stream().limit(1).map(_ -> peers.contact()), all.stream())
                         .filter(each -> profile.coordinator().trusts(each.id()))
                         .toList());

@@ -20,12 +20,12 @@ import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
-import shoal.verticles.peer.RoundTrips;
+import shoal.verticles.peer.RoundTripProbe;
 
 /** Asks each member for its capacity, and answers for this one. It needs neither a model nor a coordinator. One event loop. */
 record CapacitySurvey(Machine.Running node, IntSupplier threads, SwarmBook book) {
@@ -33,7 +33,7 @@ record CapacitySurvey(Machine.Running node, IntSupplier threads, SwarmBook book)
     private static final Duration MEASURING_TIMEOUT = Duration.ofSeconds(30);
 
     void answerMembers() {
-        node.bus().answerLocally(Addresses.CAPACITY, order -> own(order.types()));
+        node.bus().answerLocally(BusAddresses.CAPACITY, order -> own(order.types()));
     }
 
     /** @param types names of the tensor types whose speed is wanted */
@@ -77,7 +77,7 @@ record CapacitySurvey(Machine.Running node, IntSupplier threads, SwarmBook book)
 
                         // An older Shoal refuses the order, but tells the owner and the standby its memory.
                         .recover(_ -> capabilities(id))
-                        .compose(told -> RoundTrips.measure(peer).map(told::withRoundTrip)));
+                        .compose(told -> RoundTripProbe.measure(peer).map(told::withRoundTrip)));
     }
 
     private Future<Reply.Capacity> own(List<String> types) {
@@ -88,7 +88,7 @@ record CapacitySurvey(Machine.Running node, IntSupplier threads, SwarmBook book)
                             .map(GgmlType::name)
                             .filter(types::contains)
                             .map(type ->
-                                    node.bus().ask(Addresses.PROBE_SPEED, type).map(speed -> speeds.put(type, speed)))
+                                    node.bus().ask(BusAddresses.PROBE_SPEED, type).map(speed -> speeds.put(type, speed)))
                             .toList())
                     .map(_ -> told.measured(threads.getAsInt(), speeds));
         });

@@ -12,9 +12,9 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Intake;
+import shoal.verticles.bus.RequestIntakeMode;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -73,20 +73,20 @@ final class Drain {
                 .filter(card -> !swarm.isOwn(card) && card.duty() != Duty.NOT_READY)
                 .map(CoordinatorCard::file)
                 .collect(Collectors.toUnmodifiableSet());
-        return steer(new Intake(isClosed ? Intake.Phase.CLOSED : Intake.Phase.DRAINING, withSuccessor))
+        return steer(new RequestIntakeMode(isClosed ? RequestIntakeMode.Phase.CLOSED : RequestIntakeMode.Phase.DRAINING, withSuccessor))
                 .compose(own -> countInPipelines(swarm, withSuccessor).map(all -> {
                     inPipelines = all;
                     if (all > own) {
                         // Other machines' clients use the layers. Their coordinator now moves these, or takes no new
                         // requests.
-                        bus.tell(Addresses.DRAIN_LAYERS, true);
+                        bus.tell(BusAddresses.DRAIN_LAYERS, true);
                     }
                     return Math.max(own, all);
                 }));
     }
 
-    private Future<Integer> steer(Intake intake) {
-        return machine.api() == null ? Future.succeededFuture(0) : bus.ask(Addresses.INTAKE, intake);
+    private Future<Integer> steer(RequestIntakeMode intake) {
+        return machine.api() == null ? Future.succeededFuture(0) : bus.ask(BusAddresses.INTAKE, intake);
     }
 
     /** The answers of the models of which this machine computes a stage, or which it alone can coordinate. */
@@ -132,8 +132,8 @@ final class Drain {
             wasGivenTime = false;
             hasMetAnswers = false;
             inPipelines = 0;
-            var _ = steer(Intake.OPEN);
-            bus.tell(Addresses.DRAIN_LAYERS, false);
+            var _ = steer(RequestIntakeMode.OPEN);
+            bus.tell(BusAddresses.DRAIN_LAYERS, false);
         }
     }
 

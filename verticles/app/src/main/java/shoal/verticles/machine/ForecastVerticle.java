@@ -18,44 +18,44 @@ import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.coordinator.model.CacheChoice;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.KvCacheTypeSelector;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFinder;
-import shoal.verticles.coordinator.nodes.Commands;
-import shoal.verticles.coordinator.placement.Placer;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
+import shoal.verticles.coordinator.placement.PlacementService;
 import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
-/** Answers {@link Addresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
+/** Answers {@link BusAddresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
 final class ForecastVerticle extends VerticleBase {
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final LoadingVerticle.Coordinations coordinations;
-    private final Commands commands;
+    private final NodeCommandClient commands;
     private final MemberNodes members;
 
     /** By the models' digests, so that each header is read once. */
     private final Map<String, Future<ModelRequirements>> needs = new HashMap<>();
 
-    ForecastVerticle(Peers peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
+    ForecastVerticle(PeerNetwork peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
         this.coordinations = coordinations;
-        commands = new Commands(bus, peers.nodeId());
+        commands = new NodeCommandClient(bus, peers.nodeId());
         members = new MemberNodes(book, commands);
     }
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.FORECAST, this::forecast);
+        bus.answerLocally(BusAddresses.FORECAST, this::forecast);
         bus.answerLocally(
-                Addresses.LONGEST_CONTEXT,
+                BusAddresses.LONGEST_CONTEXT,
                 file -> bus.picture(false)
                         .compose(swarm -> longestContext(
                                 swarm, swarm.inventory().model(file).orElseThrow())));
@@ -82,7 +82,7 @@ final class ForecastVerticle extends VerticleBase {
         return vertx.executeBlocking(() -> coordinations.of(listed), false);
     }
 
-    private Future<Model> find(Coordination wish) {
+    private Future<ServedModel> find(Coordination wish) {
         return new ModelFinder(vertx, peers, bus, wish.profile(), wish.preset(), wish.origin()).find();
     }
 
@@ -118,13 +118,13 @@ final class ForecastVerticle extends VerticleBase {
         });
     }
 
-    private Placer placer(Coordination wish, Model model, List<Result.Capabilities> nodes) {
-        CacheChoice cache = members.cacheChoice(wish.profile().compute().cache(), nodes);
+    private PlacementService placer(Coordination wish, ServedModel model, List<Result.Capabilities> nodes) {
+        KvCacheTypeSelector cache = members.cacheChoice(wish.profile().compute().cache(), nodes);
         cache.review(model);
-        return new Placer(vertx, peers, bus, commands, wish.profile(), cache, () -> 0);
+        return new PlacementService(vertx, peers, bus, commands, wish.profile(), cache, () -> 0);
     }
 
-    private Future<Map<NodeId, List<LayerRange>>> place(Coordination wish, Model model, List<Result.Capabilities> all) {
+    private Future<Map<NodeId, List<LayerRange>>> place(Coordination wish, ServedModel model, List<Result.Capabilities> all) {
         Hash256 root = model.manifest().modelRoot();
         if (all.stream()
                 .flatMap(node -> node.loaded().stream())
@@ -133,7 +133,7 @@ final class ForecastVerticle extends VerticleBase {
         }
         List<Result.Capabilities> able =
                 all.stream().filter(node -> model.needs().unfit(node).isEmpty()).toList();
-        Placer placer = placer(wish, model, all);
+        PlacementService placer = placer(wish, model, all);
         int sequences = Objects.requireNonNullElse(wish.profile().coordinator().placedForOrNull(), 1);
         return placer.plan(model, able, sequences, false, false)
                 // Other models make room when it is asked for.
@@ -152,7 +152,7 @@ final class ForecastVerticle extends VerticleBase {
     }
 
     /** Experts that are paged are fetched as they are used. */
-    private static Map<NodeId, List<LayerRange>> stages(Placer.Planned planned) {
+    private static Map<NodeId, List<LayerRange>> stages(PlacementService.Planned planned) {
         var stages = new HashMap<NodeId, List<LayerRange>>();
         boolean byLayers =
                 planned.mixture() == null || planned.mixture().chosen().kind() == MixturePlanner.Kind.LAYERS;

@@ -25,20 +25,20 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.OwnCoordinators;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** A machine's side of its picture: it tells what the roster and the list say, and starts and stops the coordinators. One event loop. */
 final class LoadingVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(LoadingVerticle.class);
     private static final long GARBAGE_MILLIS = 60_000;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final OwnCoordinators coordinators;
@@ -68,8 +68,8 @@ final class LoadingVerticle extends VerticleBase {
     public Future<?> start() {
         layers.start();
         vertx.setPeriodic(GARBAGE_MILLIS, _ -> collectGarbage());
-        bus.listen(Addresses.DECISIONS, this::carryOut);
-        bus.listen(Addresses.RUNNERS, runners -> runners.forEach(layers::learn));
+        bus.listen(BusAddresses.DECISIONS, this::carryOut);
+        bus.listen(BusAddresses.RUNNERS, runners -> runners.forEach(layers::learn));
         peers.onPeer(_ -> lookAtVersions());
         peers.onPeerLost(_ -> lookAtVersions());
         stopListening = book.models().onChange(this::look);
@@ -85,7 +85,7 @@ final class LoadingVerticle extends VerticleBase {
     }
 
     private void feed(ResidencyInput input) {
-        bus.tell(Addresses.PICTURE_NEWS, input);
+        bus.tell(BusAddresses.PICTURE_NEWS, input);
     }
 
     /** It runs on the thread of the change, so that no later request finds the picture without it. */

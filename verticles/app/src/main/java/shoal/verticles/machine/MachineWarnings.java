@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 import shoal.bridge.library.NativeLibrary;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.gpu.GpuState;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.WslNat;
@@ -38,7 +38,7 @@ final class MachineWarnings {
     }
 
     void answerMembers() {
-        node.bus().answerLocally(Addresses.WARNINGS, _ -> own(() -> false));
+        node.bus().answerLocally(BusAddresses.WARNINGS, _ -> own(() -> false));
     }
 
     /** Those of this machine, and of the members that are connected. An earlier Shoal tells none. */

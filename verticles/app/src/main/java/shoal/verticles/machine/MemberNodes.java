@@ -6,12 +6,12 @@ import java.util.List;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.wire.Right;
-import shoal.verticles.coordinator.model.CacheChoice;
-import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.model.KvCacheTypeSelector;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.membership.SwarmBook;
 
 /** Learns of the members that compute what a coordinator would learn, where none runs. One event loop. */
-record MemberNodes(SwarmBook book, Commands commands) {
+record MemberNodes(SwarmBook book, NodeCommandClient commands) {
     /** A machine that takes longer is left out. */
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
@@ -29,8 +29,8 @@ record MemberNodes(SwarmBook book, Commands commands) {
                         .toList()));
     }
 
-    CacheChoice cacheChoice(String setting, List<Result.Capabilities> nodes) {
-        var cache = new CacheChoice(setting, book::hasOlderNodes);
+    KvCacheTypeSelector cacheChoice(String setting, List<Result.Capabilities> nodes) {
+        var cache = new KvCacheTypeSelector(setting, book::hasOlderNodes);
         nodes.forEach(cache::heard);
         return cache;
     }

@@ -19,7 +19,7 @@ import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.QuicEndpoint;
 
 /**
@@ -79,7 +79,7 @@ final class MemberReach implements AddressWatch.Listener {
     }
 
     /** Any host can announce anything, but only the right key passes the handshake. */
-    private void search(Peers peers, NodeId id) {
+    private void search(PeerNetwork peers, NodeId id) {
         List<Endpoint> found = HomeNetwork.find(settings, InvitationCode.prefixOf(id));
         LOG.debug("{} does not answer, and mDNS has it at {}", id.toShortHex(), found);
         if (!found.isEmpty()) {

@@ -20,10 +20,10 @@ import shoal.codec.member.Member;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.gpu.GpuDesk;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.install.ProgramDesk;
@@ -91,7 +91,7 @@ final class OrderDesk extends VerticleBase {
         survey.answerMembers();
         programs.answerMembers();
         new MachineWarnings(machine).answerMembers();
-        node.bus().answerLocally(Addresses.ORDER, this::carryOut);
+        node.bus().answerLocally(BusAddresses.ORDER, this::carryOut);
         return Future.succeededFuture();
     }
 
@@ -170,7 +170,7 @@ final class OrderDesk extends VerticleBase {
 
     private Future<String> int8Obstacle(Hash256 model) {
         var members =
-                new MemberNodes(book, new Commands(node.bus(), node.peers().nodeId()));
+                new MemberNodes(book, new NodeCommandClient(node.bus(), node.peers().nodeId()));
         return members.ask()
                 .map(all -> members.cacheChoice(CacheSetting.DEFAULT, all).obstacle(model));
     }
@@ -188,7 +188,7 @@ final class OrderDesk extends VerticleBase {
                 files.weights().size(),
                 null);
         return node.bus()
-                .ask(Addresses.FETCH, wish)
+                .ask(BusAddresses.FETCH, wish)
                 .map(fetched -> fetched.path().toAbsolutePath().toString())
                 .timeout(HEADER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .otherwise("");
@@ -224,7 +224,7 @@ final class OrderDesk extends VerticleBase {
         departure.begin();
         // Its own coordinators would keep it waiting where no other machine is left.
         return vertx.executeBlocking(Executors.callable(machine.coordinators()::close), false)
-                .transform(_ -> node.bus().ask(Addresses.LEAVE, new Local.Leave()))
+                .transform(_ -> node.bus().ask(BusAddresses.LEAVE, new Local.Leave()))
                 .transform(_ -> handOverRecords())
                 .transform(_ -> tellLeaving())
                 .map(true)
@@ -242,7 +242,7 @@ final class OrderDesk extends VerticleBase {
     private Future<?> handOverRecords() {
         return Future.join(book.roster().members().stream()
                         .filter(member -> !member.id().equals(book.machine()))
-                        .map(member -> node.bus().ask(Addresses.EXCHANGE_RECORDS, member.id()))
+                        .map(member -> node.bus().ask(BusAddresses.EXCHANGE_RECORDS, member.id()))
                         .toList())
                 .timeout(OWNER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     }

@@ -18,7 +18,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
@@ -29,7 +29,7 @@ import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -110,9 +110,9 @@ public final class OwnerMembership extends RosterMembership {
     public void connected(Machine starting) {
         super.connected(starting);
         CommandBus bus = starting.running().bus();
-        bus.answerLocally(Addresses.MODEL_LINK, this::linkOf);
+        bus.answerLocally(BusAddresses.MODEL_LINK, this::linkOf);
         bus.listen(
-                Addresses.FILE_DAMAGED,
+                BusAddresses.FILE_DAMAGED,
                 news -> Thread.ofPlatform()
                         .daemon()
                         .name("restore")
@@ -145,7 +145,7 @@ public final class OwnerMembership extends RosterMembership {
                                 .orElseThrow(() -> new IOException(name + " is not seeded here as one file")),
                         false)
                 .compose(file -> now.bus()
-                        .ask(Addresses.LINK_OF, file.metainfo().infoHash().hash()));
+                        .ask(BusAddresses.LINK_OF, file.metainfo().infoHash().hash()));
     }
 
     private Stream<String> links(Predicate<String> ofModel) {
@@ -188,7 +188,7 @@ public final class OwnerMembership extends RosterMembership {
 
     /** Why each of the named relays that cannot be used fails. It blocks until all have been tried. */
     public List<String> relayTroubles() {
-        Peers peers = machine().running().peers();
+        PeerNetwork peers = machine().running().peers();
         return namedRelays()
                 .map(relay -> BlockingWait.await(peers.awaitRelay(relay)
                         .map("")

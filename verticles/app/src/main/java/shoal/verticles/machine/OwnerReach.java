@@ -19,7 +19,7 @@ import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.AddressScopes;
 
 /** Keeps the owner's machine reachable: its present addresses stand in the roster and in mDNS, and the router forwards its port. */
 final class OwnerReach implements AddressWatch.Listener {
@@ -139,8 +139,8 @@ final class OwnerReach implements AddressWatch.Listener {
             return inside;
         }
         Stream<Endpoint> named =
-                inside.stream().map(each -> Reach.isPublic(each) ? new Endpoint(each.host(), outside.port()) : each);
-        return (inside.stream().anyMatch(Reach::isPublic)
+                inside.stream().map(each -> AddressScopes.isPublic(each) ? new Endpoint(each.host(), outside.port()) : each);
+        return (inside.stream().anyMatch(AddressScopes::isPublic)
                         ? Stream.concat(named, Stream.of(outside))
                         : Stream.concat(Stream.of(outside), named))
                 .distinct()

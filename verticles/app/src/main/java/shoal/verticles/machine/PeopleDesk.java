@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Device;
 import shoal.codec.people.People;
 import shoal.codec.people.Person;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.PeopleBook;
 import shoal.verticles.membership.PeopleKeys;
@@ -26,7 +26,7 @@ public record PeopleDesk(CommandBus bus, PeopleBook book) {
         var rights = new PeopleKeys.Rights(order.mayManage(), order.dailyTokens());
         String device = Objects.requireNonNullElse(order.device(), "");
         return vertx.executeBlocking(() -> new PeopleKeys(book).add(order.name(), rights, device, order.key()))
-                .compose(given -> bus.ask(Addresses.ENTRANCE, true)
+                .compose(given -> bus.ask(BusAddresses.ENTRANCE, true)
                         .map(entrance -> new Reply.AddedPerson(
                                 rights(given.person()),
                                 order.key() ? given.secret() : null,

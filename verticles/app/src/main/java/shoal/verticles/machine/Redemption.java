@@ -22,8 +22,8 @@ import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Turns an invitation code into a membership of this machine's key. */
@@ -48,7 +48,7 @@ public final class Redemption {
                 code.ticket(),
                 Member.nameOf(settings.machineName()),
                 room,
-                own.stream().anyMatch(Reach::isPublic),
+                own.stream().anyMatch(AddressScopes::isPublic),
                 own);
 
         Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
@@ -83,7 +83,7 @@ public final class Redemption {
     }
 
     /** One relay is enough, and the owner may be reached without any. */
-    static void awaitRelays(Peers peers, List<Endpoint> relays) {
+    static void awaitRelays(PeerNetwork peers, List<Endpoint> relays) {
         if (!relays.isEmpty()) {
             peers.useRelays(relays);
             BlockingWait.await(
@@ -91,7 +91,7 @@ public final class Redemption {
         }
     }
 
-    private static PeerConnection connect(Peers peers, InvitationCode code, MachineSettings settings)
+    private static PeerConnection connect(PeerNetwork peers, InvitationCode code, MachineSettings settings)
             throws IOException {
         try {
             PeerConnection owner = BlockingWait.await(peers.connectAsGuest(Frame.copy(code.owner()), code.addresses())

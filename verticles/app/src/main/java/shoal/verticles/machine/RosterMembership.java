@@ -26,7 +26,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.api.entrance.Entrance;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileDraft;
@@ -35,7 +35,7 @@ import shoal.verticles.dht.SavedTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.inferencestage.NodeMemory;
+import shoal.verticles.inferencestage.NodeMemoryBudget;
 import shoal.verticles.launcher.Coordination;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.Membership;
@@ -44,9 +44,9 @@ import shoal.verticles.launcher.Part;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.models.ModelsVerticle;
-import shoal.verticles.peer.Admission;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.PeerAuthorizer;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.ShardStore;
 
@@ -127,7 +127,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     }
 
     @Override
-    public Admission admission() {
+    public PeerAuthorizer admission() {
         return book.admission();
     }
 
@@ -211,7 +211,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         AddressWatch.Listener reach = reach();
         var watch = new AddressWatch(settings, (own, isNew) -> {
             if (isNew && page() != null) {
-                node.bus().ask(Addresses.ENTRANCE, false);
+                node.bus().ask(BusAddresses.ENTRANCE, false);
             }
             reach.look(own, isNew);
         });
@@ -224,7 +224,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 started.profile(),
                 node.store(),
                 book,
-                () -> NodeMemory.memoryBytes(started.profile().compute())));
+                () -> NodeMemoryBudget.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
         node.deploy(new OrderDesk(started, settings.store(), book, view, departure, answers, toldStart));
@@ -274,8 +274,8 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     }
 
     private void follow(CommandBus bus) {
-        bus.listenToAll(Addresses.SWARM_READY, (_, _) -> pipelineListener.accept(""));
-        bus.listenToAll(Addresses.WAITING, (_, news) -> {
+        bus.listenToAll(BusAddresses.SWARM_READY, (_, _) -> pipelineListener.accept(""));
+        bus.listenToAll(BusAddresses.WAITING, (_, news) -> {
             if (!news.reason().isEmpty()) {
                 pipelineListener.accept(news.reason());
             }
@@ -294,7 +294,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     Stream<Endpoint> namedRelays() {
         return Stream.concat(book.roster().charter().relays().stream(), chosen.relay().relays().stream())
                 .distinct()
-                .limit(Peers.MAX_RELAYS);
+                .limit(PeerNetwork.MAX_RELAYS);
     }
 
     /** Returns the named relays, the owner's machine, and the members with public addresses. */
@@ -304,12 +304,12 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         Stream<Endpoint> members = roster.members().stream()
                 .filter(member -> member.reachable() && !member.id().equals(book.machine()))
                 .flatMap(member ->
-                        member.addresses().stream().filter(Reach::isPublic).limit(1))
+                        member.addresses().stream().filter(AddressScopes::isPublic).limit(1))
                 .limit(MEMBER_RELAYS);
         return Stream.of(namedRelays(), owner, members)
                 .flatMap(each -> each)
                 .distinct()
-                .limit(Peers.MAX_RELAYS)
+                .limit(PeerNetwork.MAX_RELAYS)
                 .toList();
     }
 

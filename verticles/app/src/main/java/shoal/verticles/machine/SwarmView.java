@@ -15,7 +15,7 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.config.Profile;
@@ -23,13 +23,13 @@ import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** What one machine can tell about its swarm, for {@code shoal status}. */
 public final class SwarmView {
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final SwarmBook book;
     private final String software;
     private final Context loop;
@@ -59,7 +59,7 @@ public final class SwarmView {
     public Future<Reply.Pages> pages() {
         return page == null
                 ? Future.succeededFuture(new Reply.Pages(null, null, null, null, null))
-                : onLoop(() -> bus.ask(Addresses.ENTRANCE, false)).map(entrance -> {
+                : onLoop(() -> bus.ask(BusAddresses.ENTRANCE, false)).map(entrance -> {
                     boolean isOpen = entrance.whyLocal() == null;
                     boolean isShut = !isOpen && book.people().isOpen();
                     return new Reply.Pages(
@@ -115,7 +115,7 @@ public final class SwarmView {
 
     /** @param all false if it is enough to know that no model depends on one machine. Each open page asks that every few seconds */
     private Future<List<Reply.Copies>> copies(boolean all) {
-        return onLoop(() -> bus.ask(Addresses.COPIES, all)).otherwise(List.of());
+        return onLoop(() -> bus.ask(BusAddresses.COPIES, all)).otherwise(List.of());
     }
 
     private Future<Reply.Roster> members(SwarmPicture swarm) {
@@ -166,7 +166,7 @@ public final class SwarmView {
     private Future<?> blameFiles(JsonNode told) {
         return told.path("ready").asBoolean(false)
                 ? Future.succeededFuture()
-                : bus.ask(Addresses.SUPPLY, told.path("model").asString(""))
+                : bus.ask(BusAddresses.SUPPLY, told.path("model").asString(""))
                         .map(supply -> supply.kind() == Supply.Kind.AWAY || supply.kind() == Supply.Kind.LOST
                                 ? ((ObjectNode) told)
                                         .put("reason", "it waits for its files.")

@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.residency.Runner;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
@@ -37,8 +37,8 @@ final class UnusedLayers {
     }
 
     void start() {
-        bus.listen(Addresses.STAGES_CHANGED, _ -> sweep());
-        bus.listen(Addresses.WATCHED, now -> {
+        bus.listen(BusAddresses.STAGES_CHANGED, _ -> sweep());
+        bus.listen(BusAddresses.WATCHED, now -> {
             watched = now;
             sweep();
         });
@@ -57,7 +57,7 @@ final class UnusedLayers {
     }
 
     private void sweep() {
-        bus.ask(Addresses.LOADED, new Local.AskLoaded()).onSuccess(this::sweep);
+        bus.ask(BusAddresses.LOADED, new Local.AskLoaded()).onSuccess(this::sweep);
     }
 
     private void sweep(Local.Loaded loaded) {
@@ -71,14 +71,14 @@ final class UnusedLayers {
         used = managed.stream()
                 .filter(root -> files.containsKey(root) || watched.contains(root))
                 .collect(Collectors.toSet());
-        before.stream().filter(root -> !used.contains(root)).forEach(root -> bus.tell(Addresses.UNLOADED, root));
+        before.stream().filter(root -> !used.contains(root)).forEach(root -> bus.tell(BusAddresses.UNLOADED, root));
         var now = new HashSet<String>();
         for (Local.LoadedShard shard : loaded.shards()) {
             Hash256 root = shard.piecesRoot();
             if (managed.contains(root) && shard.shardId() instanceof Integer id) {
                 now.add(files.getOrDefault(root, root.toShortHex()));
                 if (!used.contains(root)) {
-                    bus.ask(Addresses.UNLOAD_SHARD, new Command.UnloadShard(id, shard.layers(), root));
+                    bus.ask(BusAddresses.UNLOAD_SHARD, new Command.UnloadShard(id, shard.layers(), root));
                 }
             }
         }

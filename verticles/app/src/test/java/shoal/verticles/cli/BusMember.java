@@ -13,8 +13,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
-import shoal.verticles.bus.Addresses;
-import shoal.verticles.bus.Cluster;
+import shoal.verticles.bus.BusAddresses;
+import shoal.verticles.bus.ClusteredEventBus;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.dht.DhtVerticle;
@@ -27,11 +27,11 @@ import tools.jackson.databind.JsonNode;
 final class BusMember implements AutoCloseable {
     private static final Duration BOUND = Duration.ofSeconds(120);
 
-    private final Cluster cluster;
+    private final ClusteredEventBus cluster;
     private final CommandBus bus;
     private final QuicEndpoint endpoint;
 
-    private BusMember(Cluster cluster, CommandBus bus, QuicEndpoint endpoint) {
+    private BusMember(ClusteredEventBus cluster, CommandBus bus, QuicEndpoint endpoint) {
         this.cluster = cluster;
         this.bus = bus;
         this.endpoint = endpoint;
@@ -52,9 +52,9 @@ final class BusMember implements AutoCloseable {
             await(asking.close());
         }
         Identity identity = Identity.create();
-        Cluster cluster = await(Cluster.join(
+        ClusteredEventBus cluster = await(ClusteredEventBus.join(
                 new VertxOptions(),
-                new Cluster.Settings(identity.nodeId(), name, "127.0.0.1", 5701, 0, members, secret)));
+                new ClusteredEventBus.Settings(identity.nodeId(), name, "127.0.0.1", 5701, 0, members, secret)));
         QuicEndpoint endpoint = await(QuicEndpoint.open(cluster.vertx(), identity, settings));
         CommandBus bus = CommandBus.install(cluster.vertx());
         await(cluster.vertx().deployVerticle(new DhtVerticle(endpoint, bus, List.of(bootstrap), name, Role.CLIENT)));
@@ -77,7 +77,7 @@ final class BusMember implements AutoCloseable {
 
     /** Ids of the providers that the DHT knows for a key. */
     List<String> providers(Hash256 key) {
-        return await(bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(key))).records().stream()
+        return await(bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(key))).records().stream()
                 .map(SignedRecord::record)
                 .map(record -> record.provider().id().toHex())
                 .sorted()

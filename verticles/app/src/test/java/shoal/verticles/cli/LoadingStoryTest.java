@@ -326,7 +326,7 @@ class LoadingStoryTest {
                 "shoal.verticles.wake.Sleepers",
                 "shoal.verticles.quic.QuicFrames",
                 "shoal.bridge.model.ModelFile",
-                "shoal.verticles.driver.MachineDriver")) {
+                "shoal.verticles.driver.StateMachineDriver")) {
             counts.put(
                     what,
                     heap.out()

@@ -33,7 +33,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.page.PageFiles;
-import shoal.verticles.bus.Cluster;
+import shoal.verticles.bus.ClusteredEventBus;
 import shoal.verticles.config.Home;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
@@ -43,7 +43,7 @@ import shoal.verticles.lab.Run;
 import shoal.verticles.lab.UdpPath;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.Crowd;
 import shoal.verticles.quic.QuicEndpoint;
@@ -104,7 +104,7 @@ final class OpenPortsIT {
                         "20");
     }
 
-    private static QuicEndpoint open(String user, Identity key, String cluster, @Nullable Admission admission)
+    private static QuicEndpoint open(String user, Identity key, String cluster, @Nullable PeerAuthorizer admission)
             throws IOException {
         var local = new LocalSecret(new Home(home(user)), home(user));
         var settings = new QuicEndpoint.Settings(
@@ -158,10 +158,10 @@ final class OpenPortsIT {
         List<Endpoint> members = owner.connect(door).await().welcome().busMembers();
         owner.close().await();
         assertFalse(members.isEmpty());
-        var settings = new Cluster.Settings(Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null);
+        var settings = new ClusteredEventBus.Settings(Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null);
         assertThrows(
                 IllegalStateException.class,
-                () -> Cluster.join(new VertxOptions(), settings).await().leave().await());
+                () -> ClusteredEventBus.join(new VertxOptions(), settings).await().leave().await());
     }
 
     /** The strangers have the member's address. Half of them send all that they can; the others are idle, with or without a hello. */
@@ -235,9 +235,9 @@ final class OpenPortsIT {
                 .redirectErrorStream(true)
                 .start();
         List<String> classes = histogram.inputReader().lines().toList();
-        assertTrue(classes.stream().anyMatch(line -> line.endsWith(".quic.Strangers")), classes::toString);
+        assertTrue(classes.stream().anyMatch(line -> line.endsWith(".quic.UnauthenticatedConnections")), classes::toString);
         return classes.stream()
-                .filter(line -> line.endsWith(".quic.Strangers$Stranger"))
+                .filter(line -> line.endsWith(".quic.UnauthenticatedConnections$Stranger"))
                 .mapToLong(line -> Long.parseLong(line.strip().split(" +")[1]))
                 .sum();
     }

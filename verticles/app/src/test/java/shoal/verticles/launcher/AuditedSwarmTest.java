@@ -36,7 +36,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.swarm.VerifyCommand;
@@ -381,7 +381,7 @@ class AuditedSwarmTest {
 
     private static Local.AuditState audits(SmallSwarm swarm) throws Exception {
         return swarm.bus("coordinator")
-                .ask(Addresses.WORK, new Local.AskWork())
+                .ask(BusAddresses.WORK, new Local.AskWork())
                 .toCompletionStage()
                 .toCompletableFuture()
                 .get()

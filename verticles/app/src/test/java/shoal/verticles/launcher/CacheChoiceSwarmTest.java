@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 
 /** A swarm's nodes keep one type of KV cache, which follows what all of them can do. */
@@ -80,7 +80,7 @@ class CacheChoiceSwarmTest {
 
     private static void assertPlans(SmallSwarm swarm, String cache) {
         Object memory = swarm.bus("coordinator")
-                .ask(Addresses.PLAN, new Local.AskPlan(null))
+                .ask(BusAddresses.PLAN, new Local.AskPlan(null))
                 .await()
                 .report()
                 .get("memory");

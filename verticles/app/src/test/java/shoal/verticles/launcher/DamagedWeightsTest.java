@@ -23,7 +23,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.store.Integrity;
 import shoal.verticles.store.Rot;
 import shoal.verticles.store.StoredFile;
@@ -59,7 +59,7 @@ class DamagedWeightsTest {
 
             var batches = new AtomicInteger();
             var noticed = new CompletableFuture<Void>();
-            swarm.bus("a").listen(Addresses.FILE_DAMAGED, _ -> noticed.complete(null));
+            swarm.bus("a").listen(BusAddresses.FILE_DAMAGED, _ -> noticed.complete(null));
             afterBatch = () -> {
                 if (batches.incrementAndGet() == 3) {
                     rot(stored(swarm));

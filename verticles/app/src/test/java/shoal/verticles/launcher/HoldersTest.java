@@ -44,7 +44,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -77,7 +77,7 @@ class HoldersTest {
     private void node(String name, String... keys) throws Exception {
         swarm.start(Role.NODE, name, keys);
         news.put(name, new ConcurrentLinkedQueue<>());
-        swarm.running(name).bus().listen(Addresses.EXPERTS_PAGED, news.get(name)::add);
+        swarm.running(name).bus().listen(BusAddresses.EXPERTS_PAGED, news.get(name)::add);
     }
 
     private void coordinate(int nodes, String... keys) throws Exception {
@@ -94,7 +94,7 @@ class HoldersTest {
         var listener = swarm.running(node)
                 .bus()
                 .listen(
-                        Addresses.EXPERTS_PAGED,
+                        BusAddresses.EXPERTS_PAGED,
                         told -> Optional.of(told).filter(test).ifPresent(found::add));
         news.get(node).stream().filter(test).forEach(found::add);
         Local.ExpertsPaged told = found.poll(60, TimeUnit.SECONDS);
@@ -128,7 +128,7 @@ class HoldersTest {
         swarm.running("liar")
                 .bus()
                 .ask(
-                        Addresses.FETCH,
+                        BusAddresses.FETCH,
                         new Local.FetchFile(fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
                 .await();
         try (ModelFile model = ModelFile.open(MIXTURE);
@@ -234,7 +234,7 @@ class HoldersTest {
 
         swarm.running("runner").store().limit(0);
         var whole = new CompletableFuture<Local.FileStored>();
-        swarm.running("runner").bus().listen(Addresses.FILE_STORED, whole::complete);
+        swarm.running("runner").bus().listen(BusAddresses.FILE_STORED, whole::complete);
         whole.get(60, TimeUnit.SECONDS);
         assertAnswers();
         await("runner", told -> told.counts().containsKey("own_disk"));
@@ -273,12 +273,12 @@ class HoldersTest {
         Hash256 root = fileOf("rendezvous").piecesRoot();
         swarm.running("runner")
                 .bus()
-                .ask(Addresses.FETCH, new Local.FetchFile(root, "stories.gguf", List.of()))
+                .ask(BusAddresses.FETCH, new Local.FetchFile(root, "stories.gguf", List.of()))
                 .await();
         swarm.running("liar")
                 .bus()
                 .ask(
-                        Addresses.SHARE_EXPERTS,
+                        BusAddresses.SHARE_EXPERTS,
                         new Command.ShareExperts(
                                 root, "stories.gguf", 0, ExpertShare.NONE, false, List.of(), List.of()))
                 .await();

@@ -42,15 +42,15 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.disk.CacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.pieces.CapturedLog;
-import shoal.verticles.prefix.RemotePrefill;
+import shoal.verticles.prefix.RemotePrefillClient;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.StoredFile;
@@ -154,7 +154,7 @@ class KeptPrefixSwarmTest {
                         .filter(user -> coordinator
                                         .running()
                                         .bus()
-                                        .ask(Addresses.JOURNAL, new Local.AskJournal(id, user))
+                                        .ask(BusAddresses.JOURNAL, new Local.AskJournal(id, user))
                                         .await()
                                         .begun()
                                 != null)
@@ -199,9 +199,9 @@ class KeptPrefixSwarmTest {
             generator.generate(request, expected::add);
             for (Hash256 root :
                     List.of(new FileHasher(BlockHasher.plain()).hash(model).piecesRoot(), Hash256.ZERO)) {
-                var outcomes = new ArrayList<RemotePrefill.Outcome>();
-                var kind = new StateKind(root, StageHost.orderOf(kernels), cache.label());
-                generator.takePromptsFrom(new RemotePrefill(
+                var outcomes = new ArrayList<RemotePrefillClient.Outcome>();
+                var kind = new StateKind(root, StageRegistry.orderOf(kernels), cache.label());
+                generator.takePromptsFrom(new RemotePrefillClient(
                                 () -> client.connect(rendezvous),
                                 generator.onlyStage(),
                                 () -> kind,

@@ -48,7 +48,7 @@ import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.pieces.CapturedLog;
 import tools.jackson.databind.node.JsonNodeFactory;
 
@@ -149,9 +149,9 @@ final class SmallSwarm implements AutoCloseable {
     }
 
     @SuppressWarnings("unchecked")
-    private Peers recording(Peers peers, Queue<Frame> frames) {
+    private PeerNetwork recording(PeerNetwork peers, Queue<Frame> frames) {
         return intercepting(
-                Peers.class,
+                PeerNetwork.class,
                 peers,
                 "onStream",
                 onStream -> (Consumer<FrameStream>) stream -> ((Consumer<FrameStream>) onStream)
@@ -163,9 +163,9 @@ final class SmallSwarm implements AutoCloseable {
                                 })));
     }
 
-    private Peers replacingSent(Peers peers) {
+    private PeerNetwork replacingSent(PeerNetwork peers) {
         return Interception.intercept(
-                Peers.class,
+                PeerNetwork.class,
                 peers,
                 (method, _, result) -> method.equals("connect")
                         ? ((Future<?>) result).map(peer -> replacingSent((PeerConnection) peer))

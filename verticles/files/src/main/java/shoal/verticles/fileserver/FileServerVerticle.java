@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -85,7 +85,7 @@ public final class FileServerVerticle extends VerticleBase {
         connection.closeHandler(_ -> {
             if (connections.merge(client, -1, Integer::sum) == 0) {
                 connections.remove(client);
-                bus.tell(Addresses.UPLOAD_LEFT, new Local.UploadLeft(client));
+                bus.tell(BusAddresses.UPLOAD_LEFT, new Local.UploadLeft(client));
             }
         });
     }

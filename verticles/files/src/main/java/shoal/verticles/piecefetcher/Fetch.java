@@ -31,14 +31,14 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.Urgency;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Milestone;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.parts.PartCheck;
 import shoal.verticles.parts.PartNeeds;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.Confirmation;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
@@ -88,8 +88,8 @@ final class Fetch implements Sources.Listener {
     private final BiFunction<Metainfo, Fetch, @Nullable Fetch> claim;
     private final Promise<Local.FileFetched> done = Promise.promise();
     private final Sources sources;
-    private final Set<Milestone> reached = EnumSet.noneOf(Milestone.class);
-    private long startNanos = MachineDriver.nowNanos();
+    private final Set<StartupMilestone> reached = EnumSet.noneOf(StartupMilestone.class);
+    private long startNanos = StateMachineDriver.nowNanos();
 
     private final LookIn lookIn;
     private final Runnable changed;
@@ -140,7 +140,7 @@ final class Fetch implements Sources.Listener {
     /** @param changed runs when {@link #isMoving} or {@link #urgency} has changed */
     Fetch(
             Vertx vertx,
-            Peers endpoint,
+            PeerNetwork endpoint,
             ShardStore store,
             CommandBus bus,
             Local.FetchFile wanted,
@@ -175,7 +175,7 @@ final class Fetch implements Sources.Listener {
 
     private void tellWhole(Metainfo known) {
         bus.tell(
-                Addresses.FETCH_PROGRESS,
+                BusAddresses.FETCH_PROGRESS,
                 new Local.FetchProgress(
                         known.piecesRoot(),
                         known.name(),
@@ -217,11 +217,11 @@ final class Fetch implements Sources.Listener {
         other.hints().forEach(sources::add);
         if (other.urgency().isBefore(urgency())) {
             rank(new Precedence(other.urgency(), precedence.underWay()));
-            movedNanos = MachineDriver.nowNanos();
+            movedNanos = StateMachineDriver.nowNanos();
             changed.run();
         }
         if (begun && metainfo != null) {
-            bus.tell(Addresses.FETCH_BEGUN, new Local.FetchBegun(other.hash(), metainfo.piecesRoot()));
+            bus.tell(BusAddresses.FETCH_BEGUN, new Local.FetchBegun(other.hash(), metainfo.piecesRoot()));
         }
     }
 
@@ -278,7 +278,7 @@ final class Fetch implements Sources.Listener {
         if (over) {
             return;
         }
-        startNanos = MachineDriver.nowNanos(); // The store may have been busy until now.
+        startNanos = StateMachineDriver.nowNanos(); // The store may have been busy until now.
         movedNanos = startNanos;
         wanted.hints().forEach(sources::add);
         if (!isLoan()) {
@@ -321,7 +321,7 @@ final class Fetch implements Sources.Listener {
                     if (over || metainfo != null) {
                         return;
                     }
-                    startNanos = MachineDriver.nowNanos();
+                    startNanos = StateMachineDriver.nowNanos();
                     if (found.isPresent()) {
                         accept(named(found.get()));
                         return;
@@ -351,7 +351,7 @@ final class Fetch implements Sources.Listener {
         Metainfo known = metainfo;
         if (foreign != null && known != null) {
             foreign.end();
-            bus.tell(Addresses.FETCH_CLOSED, new Local.FetchClosed(known.piecesRoot(), foreign, confirmed));
+            bus.tell(BusAddresses.FETCH_CLOSED, new Local.FetchClosed(known.piecesRoot(), foreign, confirmed));
         }
         if (hold != null) { // A worker may be about to take it.
             hold.compose(root -> vertx.executeBlocking(
@@ -367,7 +367,7 @@ final class Fetch implements Sources.Listener {
 
     /** Does the periodic work: reconnecting, repeating queries, searching for sources and detecting a stall. */
     private void heartbeat() {
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         if (over) {
             return;
         }
@@ -425,13 +425,13 @@ final class Fetch implements Sources.Listener {
 
     /** Asks the DHT for providers. In a process without a DHT, a download that has no source by now never will. */
     private void look() {
-        lookedNanos = MachineDriver.nowNanos();
+        lookedNanos = StateMachineDriver.nowNanos();
         if (looking || isLoan()) {
             return;
         }
         looking = true;
         Hash256 key = metainfo == null ? wanted.hash() : metainfo.piecesRoot();
-        bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(key)).onComplete(result -> {
+        bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(key)).onComplete(result -> {
             looking = false;
             if (over) {
                 return;
@@ -462,7 +462,7 @@ final class Fetch implements Sources.Listener {
 
     /** Describes the sources that the torrent verticle has tried. The text is empty if it has none, or does not run. */
     private Future<String> torrentSources(Hash256 key) {
-        return bus.ask(Addresses.TORRENT_SOURCES, key).otherwise("");
+        return bus.ask(BusAddresses.TORRENT_SOURCES, key).otherwise("");
     }
 
     /** Fails with a line that names every source that was tried. */
@@ -478,7 +478,7 @@ final class Fetch implements Sources.Listener {
         if (dropIfRelayed(source)) {
             return;
         }
-        reach(Milestone.LIST_ASKED, "LIST_FILES asked of " + source);
+        reach(StartupMilestone.LIST_ASKED, "LIST_FILES asked of " + source);
         ask(source, Source.Question.LIST, new Frame.ListFiles());
         askOn(source);
     }
@@ -497,7 +497,7 @@ final class Fetch implements Sources.Listener {
 
     private void ask(Source source, Source.Question question, Frame frame) {
         if (source.questions.isEmpty()) {
-            source.askedNanos = MachineDriver.nowNanos();
+            source.askedNanos = StateMachineDriver.nowNanos();
         }
         source.questions.add(question);
         source.send(frame);
@@ -505,12 +505,12 @@ final class Fetch implements Sources.Listener {
 
     /** Web servers are asked last, but not only when the last peer has given up. */
     private boolean isTurnOfPeers() {
-        return MachineDriver.nowNanos() - startNanos < ANSWER_NANOS && sources.areHopeful();
+        return StateMachineDriver.nowNanos() - startNanos < ANSWER_NANOS && sources.areHopeful();
     }
 
     /** Sends a connected source its next query: for the metadata while that is unknown, then for its pieces. */
     private void askOn(Source source) {
-        boolean waits = MachineDriver.nowNanos() - source.refusedNanos < ASK_AGAIN_NANOS;
+        boolean waits = StateMachineDriver.nowNanos() - source.refusedNanos < ASK_AGAIN_NANOS;
         if (!source.isTalking() || waits) {
             return;
         }
@@ -527,9 +527,9 @@ final class Fetch implements Sources.Listener {
                 && !(source.web != null && isTurnOfPeers())) {
             metadataFrom = source;
             reach(
-                    Milestone.LIST_ANSWERED,
+                    StartupMilestone.LIST_ANSWERED,
                     "LIST_FILES answered by " + source + ", which does not list " + wanted.name() + " as whole");
-            reach(Milestone.METADATA_ASKED, "REQUEST_METADATA " + wanted.name() + " asked of " + source);
+            reach(StartupMilestone.METADATA_ASKED, "REQUEST_METADATA " + wanted.name() + " asked of " + source);
             ask(source, Source.Question.METADATA, new Frame.RequestMetadata(wanted.hash()));
         }
     }
@@ -569,7 +569,7 @@ final class Fetch implements Sources.Listener {
             case Frame.Followers(Hash256 root, List<Contact> contacts) -> {
                 if (transfer != null && transfer.isOurs(root)) {
                     contacts.forEach(sources::add);
-                    sources.connectDue(MachineDriver.nowNanos());
+                    sources.connectDue(StateMachineDriver.nowNanos());
                 }
             }
             case Frame.PieceData data -> {
@@ -593,7 +593,7 @@ final class Fetch implements Sources.Listener {
             throw new MalformedException("an answer to " + question + " came, asked was " + first);
         }
         source.questions.remove();
-        source.askedNanos = MachineDriver.nowNanos();
+        source.askedNanos = StateMachineDriver.nowNanos();
     }
 
     private void listed(Source source, List<Frame.FileEntry> files) {
@@ -605,7 +605,7 @@ final class Fetch implements Sources.Listener {
         source.lastWord = source.offersFile ? "has it" : "does not have it";
         if (source.offersFile) {
             reach(
-                    Milestone.LIST_ANSWERED,
+                    StartupMilestone.LIST_ANSWERED,
                     "LIST_FILES answered by " + source + ": " + files.size() + " files, " + wanted.name()
                             + " among them");
         }
@@ -616,7 +616,7 @@ final class Fetch implements Sources.Listener {
         Source.Question question = source.questions.poll();
         source.lastWord = message;
         source.useless = source.web != null && metainfo == null && code == ErrorCode.NOT_FOUND;
-        source.refusedNanos = MachineDriver.nowNanos();
+        source.refusedNanos = StateMachineDriver.nowNanos();
         source.askedNanos = source.refusedNanos;
         if (metadataFrom == source) {
             metadataFrom = null;
@@ -645,7 +645,7 @@ final class Fetch implements Sources.Listener {
             if (result.succeeded()) {
                 Metainfo checked = result.result();
                 reach(
-                        Milestone.METADATA_RECEIVED,
+                        StartupMilestone.METADATA_RECEIVED,
                         "metadata of " + checked.name() + " from " + source + ": "
                                 + String.format(Locale.ROOT, "%,d", checked.length()) + " bytes in "
                                 + checked.pieces().count() + " pieces of " + checked.pieceLength() / 1024 + " KiB");
@@ -748,7 +748,7 @@ final class Fetch implements Sources.Listener {
         transfer.rank(precedence);
         if (!(part() instanceof Local.Part.Metadata) && !isLoan()) {
             foreign = new ForeignPeers(vertx.getOrCreateContext(), transfer, sources, settings, begun.metainfo());
-            bus.tell(Addresses.FETCH_OPENED, new Local.FetchOpened(begun.metainfo(), foreign));
+            bus.tell(BusAddresses.FETCH_OPENED, new Local.FetchOpened(begun.metainfo(), foreign));
         }
         next(begun);
     }
@@ -786,7 +786,7 @@ final class Fetch implements Sources.Listener {
             });
             if (!begun) {
                 begun = true;
-                bus.tell(Addresses.FETCH_BEGUN, new Local.FetchBegun(wanted.hash(), here.piecesRoot()));
+                bus.tell(BusAddresses.FETCH_BEGUN, new Local.FetchBegun(wanted.hash(), here.piecesRoot()));
             }
             boolean tells = lastPart && !(part() instanceof Local.Part.Metadata);
             Objects.requireNonNull(transfer).want(step.need.pieces(), step.now.verified(), local, tells);
@@ -821,7 +821,7 @@ final class Fetch implements Sources.Listener {
         }
         Bitfield found = now.verified().minus(here.verified());
         for (int piece = found.nextSet(0); piece >= 0; piece = found.nextSet(piece + 1)) {
-            bus.tell(Addresses.PIECES_VERIFIED, new Local.PiecesVerified(now.piecesRoot(), piece, 1));
+            bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(now.piecesRoot(), piece, 1));
         }
         return new Step(need, now, found);
     }
@@ -829,13 +829,13 @@ final class Fetch implements Sources.Listener {
     private final class Pieces implements PieceTransfer.Listener {
         @Override
         public void firstRequest(Source source) {
-            reach(Milestone.FIRST_PIECE_ASKED, "first REQUEST_PIECE of " + wanted.name() + " to " + source);
+            reach(StartupMilestone.FIRST_PIECE_ASKED, "first REQUEST_PIECE of " + wanted.name() + " to " + source);
         }
 
         @Override
         public void data(Source source) {
-            movedNanos = MachineDriver.nowNanos();
-            reach(Milestone.FIRST_PIECE_RECEIVED, "first PIECE_DATA of " + wanted.name() + " from " + source);
+            movedNanos = StateMachineDriver.nowNanos();
+            reach(StartupMilestone.FIRST_PIECE_RECEIVED, "first PIECE_DATA of " + wanted.name() + " from " + source);
         }
 
         @Override
@@ -884,8 +884,8 @@ final class Fetch implements Sources.Listener {
         }
         finishing = true;
         vertx.cancelTimer(heartbeat);
-        reach(Milestone.PIECES_COMPLETE, "all pieces of " + wanted.name() + " are here");
-        reach(Milestone.PIECES_CHECKED, "every piece of " + wanted.name() + " has the hash that its metadata names");
+        reach(StartupMilestone.PIECES_COMPLETE, "all pieces of " + wanted.name() + " are here");
+        reach(StartupMilestone.PIECES_CHECKED, "every piece of " + wanted.name() + " has the hash that its metadata names");
         PieceTransfer pieces = Objects.requireNonNull(transfer);
         var from = pieces.from();
         vertx.executeBlocking(() -> settle(root), false)
@@ -893,11 +893,11 @@ final class Fetch implements Sources.Listener {
                 .onSuccess(file -> {
                     Metainfo known = file.metainfo();
                     confirmed = known.piecesRoot().equals(root) ? null : known;
-                    reach(Milestone.FILE_SAVED, wanted.name() + " saved to " + file.path());
+                    reach(StartupMilestone.FILE_SAVED, wanted.name() + " saved to " + file.path());
                     end();
                     if (file.isWhole()) {
                         bus.tell(
-                                Addresses.FILE_STORED,
+                                BusAddresses.FILE_STORED,
                                 new Local.FileStored(
                                         known.piecesRoot(), known.infoHash().hash(), known.name(), known.length()));
                     }
@@ -925,9 +925,9 @@ final class Fetch implements Sources.Listener {
         return whole;
     }
 
-    private void reach(Milestone milestone, String text) {
+    private void reach(StartupMilestone milestone, String text) {
         if (reached.add(milestone)) {
-            bus.tell(Addresses.MILESTONE, new Local.Reached(milestone, text));
+            bus.tell(BusAddresses.MILESTONE, new Local.Reached(milestone, text));
         }
     }
 }

@@ -14,13 +14,13 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.Frame;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.peer.ForeignPeer;
-import shoal.verticles.peer.ForeignSources;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.TorrentPeer;
+import shoal.verticles.peer.TorrentPeerSink;
+import shoal.verticles.peer.PooledBuffer;
 
 /** The torrent clients and tabs that answer requests for one fetch. The torrent verticle owns their connections. */
-final class ForeignPeers implements ForeignSources {
+final class ForeignPeers implements TorrentPeerSink {
     private static final int MAX_REMEMBERED = 4096;
 
     private final Context context;
@@ -28,7 +28,7 @@ final class ForeignPeers implements ForeignSources {
     private final Sources sources;
     private final Fetch.Settings settings;
     private final Metainfo file;
-    private final Map<ForeignPeer, Source> joined = new HashMap<>();
+    private final Map<TorrentPeer, Source> joined = new HashMap<>();
     /** A peer keeps its key when it comes back, so that its next ban is longer. */
     private final SequencedMap<String, PeerKey> keys = new LinkedHashMap<>();
 
@@ -43,7 +43,7 @@ final class ForeignPeers implements ForeignSources {
     }
 
     @Override
-    public void joined(ForeignPeer peer, BitSet pieces) {
+    public void joined(TorrentPeer peer, BitSet pieces) {
         later(() -> {
             PeerKey key = keys.computeIfAbsent(peer.identity(), _ -> sources.newKey());
             if (keys.size() > MAX_REMEMBERED) {
@@ -56,7 +56,7 @@ final class ForeignPeers implements ForeignSources {
     }
 
     @Override
-    public void has(ForeignPeer peer, int piece) {
+    public void has(TorrentPeer peer, int piece) {
         later(() -> {
             Source source = joined.get(peer);
             if (source != null) {
@@ -66,7 +66,7 @@ final class ForeignPeers implements ForeignSources {
     }
 
     @Override
-    public void arrived(ForeignPeer peer, long firstBlock, ByteBuffer data, Lease lease) {
+    public void arrived(TorrentPeer peer, long firstBlock, ByteBuffer data, PooledBuffer lease) {
         context.runOnContext(_ -> {
             try {
                 Source source = joined.get(peer);
@@ -80,7 +80,7 @@ final class ForeignPeers implements ForeignSources {
     }
 
     @Override
-    public void left(ForeignPeer peer) {
+    public void left(TorrentPeer peer) {
         later(() -> remove(peer));
     }
 
@@ -88,13 +88,13 @@ final class ForeignPeers implements ForeignSources {
     public void webSeed(URI address, List<WebFile> files) {
         later(() -> {
             sources.add(WebServer.ofTorrent(settings.web(), address, files));
-            sources.connectDue(MachineDriver.nowNanos());
+            sources.connectDue(StateMachineDriver.nowNanos());
         });
     }
 
     /** Drops a peer that the download has banned. It runs on the fetch's context. */
     void drop(Source source, String why) {
-        ForeignPeer peer = Objects.requireNonNull(source.foreign);
+        TorrentPeer peer = Objects.requireNonNull(source.foreign);
         peer.drop(why, source.nextTryNanos);
         remove(peer);
     }
@@ -106,7 +106,7 @@ final class ForeignPeers implements ForeignSources {
         joined.clear();
     }
 
-    private void remove(ForeignPeer peer) {
+    private void remove(TorrentPeer peer) {
         Source source = joined.remove(peer);
         if (source != null) {
             source.reset();

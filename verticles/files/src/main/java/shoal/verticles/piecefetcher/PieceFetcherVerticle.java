@@ -28,7 +28,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Download;
 import shoal.codec.swarm.RateLimit;
 import shoal.codec.wire.Urgency;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -37,20 +37,20 @@ import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.parts.PartCheck;
 import shoal.verticles.parts.PartNeeds;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.WebClient;
 
 /**
- * Answers {@link Addresses#FETCH} by downloading files into the store. A file has one download at a time, so that no piece
+ * Answers {@link BusAddresses#FETCH} by downloading files into the store. A file has one download at a time, so that no piece
  * travels twice: requests for the same part share it, and those for other parts take turns, the most urgent first.
  */
 public final class PieceFetcherVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PieceFetcherVerticle.class);
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final ShardStore store;
     private final CommandBus bus;
     private final List<Endpoint> origins;
@@ -69,7 +69,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     /** @param origins the bootstrap addresses, which are always asked */
     public PieceFetcherVerticle(
             Environment environment,
-            Peers endpoint,
+            PeerNetwork endpoint,
             ShardStore store,
             CommandBus bus,
             Profile profile,
@@ -87,7 +87,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     /** @param web the client for web seeds */
     public PieceFetcherVerticle(
             Environment environment,
-            Peers endpoint,
+            PeerNetwork endpoint,
             ShardStore store,
             CommandBus bus,
             Profile profile,
@@ -98,7 +98,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */
     public PieceFetcherVerticle(
-            Peers endpoint,
+            PeerNetwork endpoint,
             ShardStore store,
             CommandBus bus,
             Profile profile,
@@ -111,7 +111,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         this.origins = List.copyOf(origins);
         work = new SwarmWork(endpoint, underWay -> {
             List.copyOf(running.values()).forEach(fetch -> fetch.beside(underWay));
-            bus.tell(Addresses.UNDER_WAY, underWay);
+            bus.tell(BusAddresses.UNDER_WAY, underWay);
         });
         Profile.Download budget = profile.download();
         settings = new Fetch.Settings(
@@ -135,34 +135,34 @@ public final class PieceFetcherVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.FETCH, this::answer);
-        bus.listen(Addresses.FETCH_WITHDRAWN, this::withdraw);
+        bus.answerLocally(BusAddresses.FETCH, this::answer);
+        bus.listen(BusAddresses.FETCH_WITHDRAWN, this::withdraw);
         work.start();
-        bus.listen(Addresses.ANSWERING, now -> {
+        bus.listen(BusAddresses.ANSWERING, now -> {
             answering = now;
             tellWork();
         });
-        bus.listen(Addresses.FILE_DESCRIBED, news -> {
+        bus.listen(BusAddresses.FILE_DESCRIBED, news -> {
             Fetch fetch = running.get(news.hash());
             if (fetch != null) {
                 fetch.described(news.file());
             }
         });
         // A file can reach the store in another way, as when it was still being hashed at the time of the request.
-        bus.listen(Addresses.FILE_SEEDED, file -> {
+        bus.listen(BusAddresses.FILE_SEEDED, file -> {
             for (Hash256 hash : List.of(file.piecesRoot(), file.infoHash())) {
                 if (running.get(hash) instanceof Fetch fetch) {
                     fetch.seededHere();
                 }
             }
         });
-        bus.listen(Addresses.WEB_SEEDS, all -> webSeeds = all);
-        bus.listen(Addresses.FETCH_CANCEL, root -> {
+        bus.listen(BusAddresses.WEB_SEEDS, all -> webSeeds = all);
+        bus.listen(BusAddresses.FETCH_CANCEL, root -> {
             if (running.get(root) instanceof Fetch fetch) {
                 fetch.fail("the model was removed");
             }
         });
-        bus.listen(Addresses.FETCH_FIRST, wish -> {
+        bus.listen(BusAddresses.FETCH_FIRST, wish -> {
             Fetch fetch = running.get(wish.piecesRoot());
             if (fetch != null) {
                 fetch.first(wish.firstPiece(), wish.pieceCount());

@@ -26,13 +26,13 @@ import shoal.codec.swarm.RateLimit;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.driver.PeerLog;
-import shoal.verticles.peer.ForeignPeer;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.driver.RateLimitedLog;
+import shoal.verticles.peer.TorrentPeer;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.store.ShardStore;
 
 /**
@@ -94,7 +94,7 @@ final class PieceTransfer {
     private final Map<PeerKey, BitSet> holdings = new HashMap<>();
 
     private @Nullable Download download;
-    private @Nullable MachineDriver<Input, Effect> driver;
+    private @Nullable StateMachineDriver<Input, Effect> driver;
     private long earlierPeers;
     private long earlierOrigin;
     private long earlierWeb;
@@ -104,7 +104,7 @@ final class PieceTransfer {
     private final BitSet counted = new BitSet();
     private long localBytes;
     private long wantedBytes;
-    private final PeerLog log = new PeerLog(PieceTransfer.class);
+    private final RateLimitedLog log = new RateLimitedLog(PieceTransfer.class);
     private boolean tells;
     private boolean storageFailed;
     private Precedence precedence = Precedence.FIRST;
@@ -148,7 +148,7 @@ final class PieceTransfer {
         wantedBytes = pieces.sizeIn(shape);
         Download begun = new Download(shape, pieces, verified, settings, limit, new SplittableRandom());
         download = begun;
-        driver = new MachineDriver<>(
+        driver = new StateMachineDriver<>(
                 vertx,
                 begun,
                 new Input.Tick(),
@@ -270,7 +270,7 @@ final class PieceTransfer {
     }
 
     /** @throws MalformedException if these are no whole blocks of the file */
-    void arrived(Source source, Frame.PieceData data, @Nullable Lease lease) {
+    void arrived(Source source, Frame.PieceData data, @Nullable PooledBuffer lease) {
         if (!source.joined || !isOurs(data.piecesRoot())) {
             return;
         }
@@ -326,7 +326,7 @@ final class PieceTransfer {
             }
             case Effect.Verify(PeerKey peer, int piece) -> verify(peer, piece);
             case Effect.Announce(int firstPiece, int pieceCount) ->
-                bus.tell(Addresses.PIECES_VERIFIED, new Local.PiecesVerified(root, firstPiece, pieceCount));
+                bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(root, firstPiece, pieceCount));
             case Effect.TellSource(PeerKey peer, int firstPiece, int pieceCount) -> {
                 Source source = joined.get(peer);
                 if (source != null) {
@@ -342,7 +342,7 @@ final class PieceTransfer {
             case Effect.Progress(long verifiedBytes, long wanted, double rate) -> {
                 if (tells) {
                     bus.tell(
-                            Addresses.FETCH_PROGRESS,
+                            BusAddresses.FETCH_PROGRESS,
                             new Local.FetchProgress(
                                     metainfo.piecesRoot(), metainfo.name(), verifiedBytes, wanted, rate, from()));
                 }
@@ -431,7 +431,7 @@ final class PieceTransfer {
     }
 
     private void count(Whole verified) {
-        ForeignPeer foreign = verified.source.foreign;
+        TorrentPeer foreign = verified.source.foreign;
         if (foreign != null && !counted.get(verified.piece)) {
             foreignBytes.merge(
                     foreign.isBrowser() ? Local.Source.BROWSER : Local.Source.TORRENT,

@@ -15,9 +15,9 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.SourceClass;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
-import shoal.verticles.peer.ForeignPeer;
+import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
 
 /**
@@ -43,7 +43,7 @@ final class Source {
 
     final @Nullable Endpoint address;
     final @Nullable WebServer web;
-    final @Nullable ForeignPeer foreign;
+    final @Nullable TorrentPeer foreign;
     final ArrayDeque<Question> questions = new ArrayDeque<>();
     /** Block counts of requests not answered yet, by first block. */
     final Map<Long, Integer> requested = new HashMap<>();
@@ -91,9 +91,9 @@ final class Source {
     private static final class PieceBuffer {
         @Nullable ByteBuffer bytes;
 
-        @Nullable Lease lease;
+        @Nullable PooledBuffer lease;
 
-        void set(ByteBuffer newBytes, @Nullable Lease newLease) {
+        void set(ByteBuffer newBytes, @Nullable PooledBuffer newLease) {
             release();
             bytes = newBytes;
             lease = newLease;
@@ -109,7 +109,7 @@ final class Source {
     }
 
     /** The bytes of one piece. The consumer closes it once the bytes are no longer read. */
-    record Piece(ByteBuffer bytes, @Nullable Lease lease) implements AutoCloseable {
+    record Piece(ByteBuffer bytes, @Nullable PooledBuffer lease) implements AutoCloseable {
         @Override
         public void close() {
             if (lease != null) {
@@ -126,7 +126,7 @@ final class Source {
     }
 
     /** A torrent client or a tab, for as long as it answers requests. */
-    Source(ForeignPeer foreign, PeerKey key) {
+    Source(TorrentPeer foreign, PeerKey key) {
         this.foreign = foreign;
         this.key = key;
         web = null;
@@ -221,7 +221,7 @@ final class Source {
     }
 
     /** Keeps the bytes of pieces that are expected. A piece that comes in one frame is not copied. @param lease null where the bytes are not lent */
-    void keep(Pieces shape, long firstBlock, ByteBuffer data, @Nullable Lease lease) {
+    void keep(Pieces shape, long firstBlock, ByteBuffer data, @Nullable PooledBuffer lease) {
         requested.remove(firstBlock);
 
         long offset = firstBlock * Pieces.BLOCK_SIZE;
@@ -241,7 +241,7 @@ final class Source {
             } else {
                 ByteBuffer whole = buffer.bytes;
                 if (whole == null) {
-                    Lease own = Lease.of(size);
+                    PooledBuffer own = PooledBuffer.of(size);
                     whole = own.bytes();
                     buffer.set(whole, own);
                 }

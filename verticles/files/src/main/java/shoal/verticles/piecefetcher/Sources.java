@@ -22,10 +22,10 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * The peers and servers that may have the file. There is one source per id, with at most one stream, and it is retried
@@ -56,7 +56,7 @@ final class Sources {
         void left(Source source, boolean wasJoined);
     }
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final int max;
     private final Listener listener;
     private final Supplier<@Nullable Metainfo> known;
@@ -72,7 +72,7 @@ final class Sources {
      * @param max the most sources at once, which is the connection budget
      * @param known the file's metadata, once that is here
      */
-    Sources(Peers endpoint, int max, Listener listener, Supplier<@Nullable Metainfo> known) {
+    Sources(PeerNetwork endpoint, int max, Listener listener, Supplier<@Nullable Metainfo> known) {
         this.known = known;
         this.endpoint = endpoint;
         this.max = max;
@@ -95,7 +95,7 @@ final class Sources {
                 return;
             }
         }
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         pausing.values().removeIf(until -> until <= now);
         if (!pausing.containsKey(contact.id()) && (all.size() < max || giveUpOne(now))) {
             all.add(new Source(contact, null));
@@ -213,7 +213,7 @@ final class Sources {
                             source.useless = forLong;
                             source.failures += forLong ? MANY_FAILURES : 0;
                             source.nextTryNanos =
-                                    Math.max(source.nextTryNanos, MachineDriver.nowNanos() + pause.toNanos());
+                                    Math.max(source.nextTryNanos, StateMachineDriver.nowNanos() + pause.toNanos());
                             drop(source, why);
                         }
                     });
@@ -287,7 +287,7 @@ final class Sources {
         source.reset();
         source.lastWord = why;
         source.nextTryNanos =
-                Math.max(source.nextTryNanos, MachineDriver.nowNanos() + RETRIES.nanos(source.failures++));
+                Math.max(source.nextTryNanos, StateMachineDriver.nowNanos() + RETRIES.nanos(source.failures++));
         listener.left(source, wasJoined);
     }
 

@@ -14,14 +14,14 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Tells the connected machines how urgent this one's work is, and hears the same from them. A machine's word holds as long as its
  * stream, so one that dies holds up nobody, and a swarm at rest sends nothing. One event loop.
  */
 final class SwarmWork {
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final Consumer<Set<Urgency>> listener;
     private final Map<PeerConnection, Future<FrameStream>> told = new HashMap<>();
     private final Map<FrameStream, Set<Urgency>> heard = new HashMap<>();
@@ -29,7 +29,7 @@ final class SwarmWork {
     private Set<Urgency> all = Set.of();
 
     /** @param listener is told {@link #all} at each change */
-    SwarmWork(Peers peers, Consumer<Set<Urgency>> listener) {
+    SwarmWork(PeerNetwork peers, Consumer<Set<Urgency>> listener) {
         this.peers = peers;
         this.listener = listener;
     }

@@ -15,7 +15,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Torrent;
-import shoal.verticles.peer.ForeignSources;
+import shoal.verticles.peer.TorrentPeerSink;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RemoteFile;
@@ -39,7 +39,7 @@ final class WebServer {
     private final @Nullable String likelyName;
     private final Map<String, RemoteFile> files = new ConcurrentHashMap<>();
     /** The files of a torrent's folder that the stored file lies in; empty where the server has it as one file. */
-    private volatile List<ForeignSources.WebFile> parts = List.of();
+    private volatile List<TorrentPeerSink.WebFile> parts = List.of();
 
     private volatile boolean byHash;
     private int concurrency = MAX_CONCURRENT;
@@ -52,7 +52,7 @@ final class WebServer {
         this.likelyName = likelyName;
     }
 
-    static WebServer ofTorrent(WebClient client, URI address, List<ForeignSources.WebFile> parts) {
+    static WebServer ofTorrent(WebClient client, URI address, List<TorrentPeerSink.WebFile> parts) {
         var server = new WebServer(client, address, null);
         server.parts = List.copyOf(parts);
         return server;
@@ -108,8 +108,8 @@ final class WebServer {
 
     byte[] range(Metainfo metainfo, long offset, int size) throws IOException {
         var bytes = new byte[size];
-        List<ForeignSources.WebFile> folder = parts;
-        for (ForeignSources.WebFile part : folder) {
+        List<TorrentPeerSink.WebFile> folder = parts;
+        for (TorrentPeerSink.WebFile part : folder) {
             long from = Math.max(offset, part.offset());
             long to = Math.min(offset + size, part.offset() + part.length());
             if (from < to) {

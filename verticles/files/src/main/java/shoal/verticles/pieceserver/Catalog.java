@@ -23,7 +23,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.FirstCopies;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -138,7 +138,7 @@ final class Catalog {
         Metainfo named = file.metainfo();
         if (isNew) {
             tellSeeded(named);
-            bus.tell(Addresses.FILE_SEEDED, described(named));
+            bus.tell(BusAddresses.FILE_SEEDED, described(named));
         }
         if (isNew || first) {
             register(named);
@@ -163,7 +163,7 @@ final class Catalog {
     }
 
     private Future<Integer> announce(Local.Announce announce, int attempt) {
-        return bus.ask(Addresses.ANNOUNCE, announce).recover(failure -> {
+        return bus.ask(BusAddresses.ANNOUNCE, announce).recover(failure -> {
             boolean nobody = failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.NO_HANDLERS;
             if (!nobody || attempt >= MAX_REGISTER_ATTEMPTS) {
                 return Future.failedFuture(failure);
@@ -181,7 +181,7 @@ final class Catalog {
         Seeded gone = seeded.remove(root);
         if (gone != null) {
             if (!gone.isLoan()) {
-                bus.tell(Addresses.WITHDRAW, new Local.Withdraw(root));
+                bus.tell(BusAddresses.WITHDRAW, new Local.Withdraw(root));
                 gone.names.forEach(this::tellGone);
             }
             Set.copyOf(gone.followers).forEach(Session::leave);
@@ -205,7 +205,7 @@ final class Catalog {
 
     private void tellGone(Metainfo file) {
         LOG.info("[TORRENT] no longer seeding {}: the file is gone or changed", file.name());
-        bus.tell(Addresses.FILE_GONE, described(file));
+        bus.tell(BusAddresses.FILE_GONE, described(file));
     }
 
     private static Local.FileStored described(Metainfo file) {

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.swarm.RateLimit;
 import shoal.codec.swarm.UploadScheduler;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /**
@@ -29,7 +29,7 @@ public final class PieceServerVerticle extends VerticleBase {
 
     private static final long LEAVE_MILLIS = 100;
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final ShardStore store;
     private final CommandBus bus;
     private final Profile profile;
@@ -38,7 +38,7 @@ public final class PieceServerVerticle extends VerticleBase {
     private volatile @Nullable Uploads uploads;
     private @Nullable SeedDirectories seeds;
 
-    public PieceServerVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile) {
+    public PieceServerVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile) {
         this(endpoint, store, bus, profile, directories(store, profile), List.of());
     }
 
@@ -47,12 +47,12 @@ public final class PieceServerVerticle extends VerticleBase {
      *
      * @param files further files that are served in place; a changed one is served under its new hash
      */
-    public PieceServerVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile, List<Path> files) {
+    public PieceServerVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile, List<Path> files) {
         this(endpoint, store, bus, profile, Set.of(), files);
     }
 
     private PieceServerVerticle(
-            Peers endpoint,
+            PeerNetwork endpoint,
             ShardStore store,
             CommandBus bus,
             Profile profile,
@@ -80,16 +80,16 @@ public final class PieceServerVerticle extends VerticleBase {
             stir();
             sending.accept(stream);
         });
-        bus.listen(Addresses.BUSY, _ -> stir());
-        bus.answerLocally(Addresses.ASK_UPLOAD, sending::ask);
-        bus.listen(Addresses.UPLOAD_SENT, sending::sent);
-        bus.listen(Addresses.UPLOAD_LEFT, sending::left);
-        bus.listen(Addresses.PIECES_VERIFIED, catalog::verified);
-        bus.listen(Addresses.FILE_STORED, stored -> {
+        bus.listen(BusAddresses.BUSY, _ -> stir());
+        bus.answerLocally(BusAddresses.ASK_UPLOAD, sending::ask);
+        bus.listen(BusAddresses.UPLOAD_SENT, sending::sent);
+        bus.listen(BusAddresses.UPLOAD_LEFT, sending::left);
+        bus.listen(BusAddresses.PIECES_VERIFIED, catalog::verified);
+        bus.listen(BusAddresses.FILE_STORED, stored -> {
             stir();
             catalog.lookUp(stored.piecesRoot());
         });
-        bus.listen(Addresses.FILE_DAMAGED, news -> catalog.damaged(news.file().piecesRoot()));
+        bus.listen(BusAddresses.FILE_DAMAGED, news -> catalog.damaged(news.file().piecesRoot()));
         store.onRemoved(file -> context.runOnContext(_ -> catalog.forget(file.piecesRoot())));
         Promise<Void> started = Promise.promise();
         vertx.setTimer(START_TIMEOUT_MILLIS, _ -> started.tryComplete());

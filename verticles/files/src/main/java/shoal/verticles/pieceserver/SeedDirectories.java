@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.driver.Pulse;
+import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -53,7 +53,7 @@ final class SeedDirectories {
     private final Set<String> complained = ConcurrentHashMap.newKeySet();
     private boolean looking;
     private boolean over;
-    private @Nullable Pulse pulse;
+    private @Nullable BackoffTimer pulse;
     /** Until then something has happened of late, or a file may still settle. */
     private long activeUntilNanos;
 
@@ -91,7 +91,7 @@ final class SeedDirectories {
                     found.sort(Comparator.comparing(file -> file.metainfo().name()));
                     catalog.addAtStart(found);
                     if (!over) {
-                        pulse = new Pulse(vertx, LOOK_MILLIS, REST_MILLIS, () -> {
+                        pulse = new BackoffTimer(vertx, LOOK_MILLIS, REST_MILLIS, () -> {
                             look();
                             return System.nanoTime() - activeUntilNanos < 0;
                         });

@@ -15,7 +15,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.FirstCopies;
 import shoal.codec.wire.Frame;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -118,7 +118,7 @@ final class Seeded {
     void told(Session by, int firstPiece, int count) {
         boolean inFile = count > 0 && firstPiece <= metainfo.pieces().count() - count;
         if (firstCopies != null && by.contact() != null && inFile) {
-            firstCopies.has(by.key(), firstPiece, count, MachineDriver.nowNanos());
+            firstCopies.has(by.key(), firstPiece, count, StateMachineDriver.nowNanos());
         }
     }
 

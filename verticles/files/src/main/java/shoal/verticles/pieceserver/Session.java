@@ -15,7 +15,7 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.peer.FrameStream;
 
 /**
@@ -34,7 +34,7 @@ final class Session {
     private final FrameStream stream;
     private final PeerKey key;
     private final Catalog catalog;
-    private final PeerLog log;
+    private final RateLimitedLog log;
     private final Map<Seeded, BitSet> news = new HashMap<>();
     private Future<Void> lastAnswer = Future.succeededFuture();
     /** The file that the peer follows, from the moment its bitfield is sent. */
@@ -44,7 +44,7 @@ final class Session {
     private boolean deaf;
     private boolean closed;
 
-    Session(FrameStream stream, PeerKey key, Catalog catalog, PeerLog log) {
+    Session(FrameStream stream, PeerKey key, Catalog catalog, RateLimitedLog log) {
         this.log = log;
         this.stream = stream;
         this.key = key;

@@ -27,10 +27,10 @@ import shoal.codec.swarm.UploadScheduler;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 
 /**
  * Serves piece requests. Streams come in, {@link UploadScheduler} chooses the next request, and workers read the
@@ -46,12 +46,12 @@ final class Uploads {
     private final Context vertxContext;
     private final JoinedSets files;
     private final Catalog catalog;
-    private final PeerLog peerLog = new PeerLog(Uploads.class);
+    private final RateLimitedLog rateLimitedLog = new RateLimitedLog(Uploads.class);
 
     /** The files that have had their warning. Requests that were under way would each repeat it. */
     private final Set<Hash256> unreadable = new HashSet<>();
 
-    private final MachineDriver<UploadScheduler.Input, UploadScheduler.Effect> scheduler;
+    private final StateMachineDriver<UploadScheduler.Input, UploadScheduler.Effect> scheduler;
     private final Map<NodeId, Requester> requesters = new HashMap<>();
     private final Map<PeerKey, NodeId> requesterIds = new HashMap<>();
     private final Map<Long, Request> requests = new HashMap<>();
@@ -108,7 +108,7 @@ final class Uploads {
 
         void sent() {
             if (file.firstCopies != null) {
-                file.firstCopies.sent(session.key(), firstPiece, pieceCount, MachineDriver.nowNanos());
+                file.firstCopies.sent(session.key(), firstPiece, pieceCount, StateMachineDriver.nowNanos());
             }
         }
 
@@ -124,7 +124,7 @@ final class Uploads {
         vertxContext = vertx.getOrCreateContext();
         this.files = files;
         this.catalog = catalog;
-        scheduler = new MachineDriver<>(
+        scheduler = new StateMachineDriver<>(
                 vertx, new UploadScheduler(settings), new UploadScheduler.Input.Tick(), this::carryOut);
     }
 
@@ -154,7 +154,7 @@ final class Uploads {
 
     void accept(FrameStream stream) {
         NodeId peer = stream.peer().id();
-        if (deaf.has(peer, MachineDriver.nowNanos())) {
+        if (deaf.has(peer, StateMachineDriver.nowNanos())) {
             stream.refuse(ErrorCode.BUSY, "what was sent to this peer before was not read; it may ask again later");
             return;
         }
@@ -168,10 +168,10 @@ final class Uploads {
             return;
         }
         requester.streams++;
-        var session = new Session(stream, requester.key, catalog, peerLog);
+        var session = new Session(stream, requester.key, catalog, rateLimitedLog);
         sessions.add(session);
         stream.onClose(() -> {
-            long now = MachineDriver.nowNanos();
+            long now = StateMachineDriver.nowNanos();
             if (session.isDeaf() && !deaf.has(peer, now)) { // The ban applies once for all of its streams.
                 deaf.add(peer, now);
             }
@@ -207,7 +207,7 @@ final class Uploads {
         }
         int firstPiece = file.pieceOf(asked.firstBlock());
         int pieceCount = file.pieceOf(asked.firstBlock() + asked.blockCount() - 1) - firstPiece + 1;
-        if (!file.give(session, firstPiece, pieceCount, MachineDriver.nowNanos())) {
+        if (!file.give(session, firstPiece, pieceCount, StateMachineDriver.nowNanos())) {
             session.refuse(asked, ErrorCode.ELSEWHERE);
             return;
         }
@@ -341,28 +341,28 @@ final class Uploads {
      * Reads a request on a worker, in one buffer per frame. The receiver can then hash the first frame while the last
      * is in flight, and each buffer is reusable as soon as the transport has taken it.
      */
-    private List<Lease> read(Request request) throws IOException {
+    private List<PooledBuffer> read(Request request) throws IOException {
         Frame.RequestPiece asked = request.asked;
-        var parts = new ArrayList<Lease>();
+        var parts = new ArrayList<PooledBuffer>();
         try {
             int frameBlocks = request.frameBytes / Pieces.BLOCK_SIZE;
             for (int block = 0; block < asked.blockCount(); block += frameBlocks) {
                 int blocks = Math.min(frameBlocks, asked.blockCount() - block);
-                Lease part = Lease.of((int) request.file.bytesOf(asked.firstBlock() + block, blocks));
+                PooledBuffer part = PooledBuffer.of((int) request.file.bytesOf(asked.firstBlock() + block, blocks));
                 parts.add(part);
                 files.read(asked.piecesRoot(), asked.firstBlock() + block, blocks, part.bytes());
             }
             return parts;
         } catch (IOException | RuntimeException failure) {
-            parts.forEach(Lease::release);
+            parts.forEach(PooledBuffer::release);
             throw failure;
         }
     }
 
-    private Future<?> send(Request request, List<Lease> parts) {
+    private Future<?> send(Request request, List<PooledBuffer> parts) {
         var sent = new ArrayList<Future<Void>>();
         int block = 0;
-        for (Lease part : parts) {
+        for (PooledBuffer part : parts) {
             ByteBuffer data = part.bytes();
             int blocks = Math.ceilDiv(data.remaining(), Pieces.BLOCK_SIZE);
             if (request.cancelled.nextClearBit(block) >= block + blocks) {

@@ -18,7 +18,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.peer.FrameStream;
@@ -163,7 +163,7 @@ final class PushReceiver {
                         return;
                     }
                     verified.set(piece);
-                    bus.tell(Addresses.PIECES_VERIFIED, new Local.PiecesVerified(known.piecesRoot(), piece, 1));
+                    bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(known.piecesRoot(), piece, 1));
                     stream.send(new Frame.Have(known.piecesRoot(), piece, 1));
                     finishIfWhole();
                 });
@@ -191,7 +191,7 @@ final class PushReceiver {
                     Hash256 infoHash = now.infoHash().hash();
                     LOG.info("{} has pushed {}", stream.peer(), stored.path());
                     bus.tell(
-                            Addresses.FILE_STORED,
+                            BusAddresses.FILE_STORED,
                             new Local.FileStored(now.piecesRoot(), infoHash, now.name(), now.length()));
                     stream.send(new Frame.FileList(
                             List.of(new Frame.FileEntry(infoHash, now.piecesRoot(), now.name(), now.length()))));

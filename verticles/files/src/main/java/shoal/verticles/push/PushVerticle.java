@@ -12,21 +12,21 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** Accepts uploads from allowed keys, verifies every piece, and puts whole files into the seed directory. */
 public final class PushVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PushVerticle.class);
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final ShardStore store;
     private final CommandBus bus;
     private final Profile profile;
     private final Set<NodeId> allowed;
 
     /** @throws shoal.verticles.config.ProfileException if the profile's push section makes no sense */
-    public PushVerticle(Peers endpoint, ShardStore store, CommandBus bus, Profile profile) {
+    public PushVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile) {
         this.endpoint = endpoint;
         this.store = store;
         this.bus = bus;

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Urgency;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.store.Damage;
@@ -75,7 +75,7 @@ public final class ScrubVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.listen(Addresses.UNDER_WAY, work -> answering = work.contains(Urgency.NOW));
+        bus.listen(BusAddresses.UNDER_WAY, work -> answering = work.contains(Urgency.NOW));
         integrity.onDamage(this::publish);
         integrity.onUnchecked(() -> context.runOnContext(_ -> {
             if (!checking) {
@@ -107,7 +107,7 @@ public final class ScrubVerticle extends VerticleBase {
                         "{}. Shoal fetches what it needs again. Check this disk; if no source has the file, replace it.",
                         damage.describe());
         bus.tell(
-                Addresses.FILE_DAMAGED,
+                BusAddresses.FILE_DAMAGED,
                 new Local.FileDamaged(damage.file(), damage.path(), damage.usedAs(), damage.wasInUse()));
     }
 

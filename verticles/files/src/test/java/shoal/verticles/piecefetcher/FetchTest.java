@@ -31,7 +31,7 @@ import shoal.codec.swarm.RateLimit;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.BlockingWait;
-import shoal.verticles.peer.ForeignPeer;
+import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.Tokens;
@@ -73,7 +73,7 @@ class FetchTest {
                         Download.Settings.DEFAULT,
                         new RateLimit(RateLimit.orUnlimited(0), Pieces.BLOCK_SIZE),
                         doing(PieceTransfer.Listener.class, "failed", arguments -> cause.tryComplete(arguments[0])));
-                ForeignPeer faulty = doing(ForeignPeer.class, "request", _ -> {
+                TorrentPeer faulty = doing(TorrentPeer.class, "request", _ -> {
                     throw new IllegalStateException("a fault of this test");
                 });
                 transfer.join(new Source(faulty, new PeerKey(1)), Bitfield.all(1));

@@ -25,11 +25,11 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.QuicEndpoint;
@@ -57,11 +57,11 @@ class LoanTest {
         try (var lender = new Peer(directory.resolve("lender"), Role.NODE, List.of());
                 var taker = new Peer(directory.resolve("taker"), Role.NODE, List.of())) {
             for (Peer peer : List.of(lender, taker)) {
-                peer.bus.answerLocally(Addresses.ANNOUNCE, wish -> Future.succeededFuture(told.add(wish) ? 1 : 0));
+                peer.bus.answerLocally(BusAddresses.ANNOUNCE, wish -> Future.succeededFuture(told.add(wish) ? 1 : 0));
                 peer.bus.answerLocally(
-                        Addresses.FIND_PROVIDERS, wish -> Future.failedFuture("asked: " + told.add(wish)));
-                peer.bus.listen(Addresses.FILE_SEEDED, told::add);
-                peer.bus.listen(Addresses.FETCH_OPENED, told::add);
+                        BusAddresses.FIND_PROVIDERS, wish -> Future.failedFuture("asked: " + told.add(wish)));
+                peer.bus.listen(BusAddresses.FILE_SEEDED, told::add);
+                peer.bus.listen(BusAddresses.FETCH_OPENED, told::add);
             }
             root = lend(lender.store);
             assertEquals(
@@ -121,7 +121,7 @@ class LoanTest {
 
     /** Its membership is the number of its right. */
     private static QuicEndpoint member(Vertx vertx, Right right) {
-        var admission = new Admission() {
+        var admission = new PeerAuthorizer() {
             @Override
             public ByteBuffer membership() {
                 return ByteBuffer.wrap(new byte[] {(byte) right.ordinal()});

@@ -35,7 +35,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.EditedModel;
 import shoal.verticles.store.StoredFile;
@@ -83,7 +83,7 @@ class PartFetchTest {
 
     private Local.FileFetched fetch(Peer to, Local.Part part, Peer... from) {
         var hints = Arrays.stream(from).map(Peer::contact).toList();
-        return await(to.bus.ask(Addresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
+        return await(to.bus.ask(BusAddresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
     }
 
     @Test
@@ -207,9 +207,9 @@ class PartFetchTest {
         Peer node = peer("node", Role.NODE);
         var hints = List.of(seeder.contact());
         var one = node.bus.ask(
-                Addresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
+                BusAddresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
         var other = node.bus.ask(
-                Addresses.FETCH, new Local.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
+                BusAddresses.FETCH, new Local.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
         long travelled = network(await(one)) + network(await(other));
         assertEquals(bytesOf(node.store.find(model.piecesRoot()).orElseThrow().verified()), travelled);
     }
@@ -228,7 +228,7 @@ class PartFetchTest {
         tree.add(java.nio.ByteBuffer.allocate(200_000), BlockHasher.plain());
         var wanted =
                 new Local.FetchFile(tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
-        var noModel = assertThrows(CompletionException.class, () -> await(node.bus.ask(Addresses.FETCH, wanted)));
+        var noModel = assertThrows(CompletionException.class, () -> await(node.bus.ask(BusAddresses.FETCH, wanted)));
         assertTrue(
                 String.valueOf(noModel.getCause().getMessage()).startsWith("noise.gguf: this is not a GGUF file"),
                 noModel.getCause()::getMessage);

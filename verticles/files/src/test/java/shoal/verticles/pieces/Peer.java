@@ -21,7 +21,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -29,7 +29,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.QuicEndpoint;
@@ -59,7 +59,7 @@ final class Peer implements AutoCloseable {
     }
 
     /** @param network gives the network as the fetcher sees it */
-    Peer(Path root, String host, Role role, List<Endpoint> origins, UnaryOperator<Peers> network, String... settings) {
+    Peer(Path root, String host, Role role, List<Endpoint> origins, UnaryOperator<PeerNetwork> network, String... settings) {
         this.root = root;
         var reader = new ProfileReader();
         reader.set("store.directory=" + root);
@@ -79,10 +79,10 @@ final class Peer implements AutoCloseable {
                 Identity.create(),
                 new QuicEndpoint.Settings(
                         new Endpoint(host, 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL)));
-        bus.listen(Addresses.MILESTONE, news::add);
-        bus.listen(Addresses.PIECES_VERIFIED, news::add);
-        bus.listen(Addresses.FILE_STORED, news::add);
-        bus.listen(Addresses.FETCH_PROGRESS, news::add);
+        bus.listen(BusAddresses.MILESTONE, news::add);
+        bus.listen(BusAddresses.PIECES_VERIFIED, news::add);
+        bus.listen(BusAddresses.FILE_STORED, news::add);
+        bus.listen(BusAddresses.FETCH_PROGRESS, news::add);
         server = new PieceServerVerticle(endpoint, store, bus, profile);
         await(vertx.deployVerticle(server));
         await(vertx.deployVerticle(new PieceFetcherVerticle(
@@ -98,13 +98,13 @@ final class Peer implements AutoCloseable {
     }
 
     Future<Local.FileFetched> fetch(Hash256 hash, String name, Contact... hints) {
-        return bus.ask(Addresses.FETCH, new Local.FetchFile(hash, name, List.of(hints)));
+        return bus.ask(BusAddresses.FETCH, new Local.FetchFile(hash, name, List.of(hints)));
     }
 
     /** From now on the DHT, as this peer sees it, names one more provider for whatever is asked. */
     void hint(Contact contact) {
         if (hints.isEmpty()) {
-            bus.answerLocally(Addresses.FIND_PROVIDERS, this::providers);
+            bus.answerLocally(BusAddresses.FIND_PROVIDERS, this::providers);
         }
         hints.add(contact);
     }

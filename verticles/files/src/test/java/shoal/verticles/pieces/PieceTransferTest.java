@@ -40,9 +40,9 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Milestone;
+import shoal.verticles.bus.StartupMilestone;
 
 /** Whole transfers between endpoints on loopback, each with its own store. */
 class PieceTransferTest {
@@ -84,15 +84,15 @@ class PieceTransferTest {
                 .toList();
         assertEquals(
                 List.of(
-                        Milestone.LIST_ASKED,
-                        Milestone.LIST_ANSWERED,
-                        Milestone.METADATA_ASKED,
-                        Milestone.METADATA_RECEIVED,
-                        Milestone.FIRST_PIECE_ASKED,
-                        Milestone.FIRST_PIECE_RECEIVED,
-                        Milestone.PIECES_COMPLETE,
-                        Milestone.PIECES_CHECKED,
-                        Milestone.FILE_SAVED),
+                        StartupMilestone.LIST_ASKED,
+                        StartupMilestone.LIST_ANSWERED,
+                        StartupMilestone.METADATA_ASKED,
+                        StartupMilestone.METADATA_RECEIVED,
+                        StartupMilestone.FIRST_PIECE_ASKED,
+                        StartupMilestone.FIRST_PIECE_RECEIVED,
+                        StartupMilestone.PIECES_COMPLETE,
+                        StartupMilestone.PIECES_CHECKED,
+                        StartupMilestone.FILE_SAVED),
                 steps);
         Local.FileFetched again = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
         assertEquals(Map.of(Local.Source.LOCAL, (long) bytes.length), again.bytesBySource());
@@ -210,13 +210,13 @@ class PieceTransferTest {
         Peer.write(directory.resolve("seeder/shards/model.gguf"), bytes);
         var announced = new LinkedBlockingQueue<Hash256>();
         Peer seeder = peer("seeder", Role.NODE);
-        seeder.bus.answerLocally(Addresses.ANNOUNCE, announce -> {
+        seeder.bus.answerLocally(BusAddresses.ANNOUNCE, announce -> {
             announced.add(announce.key());
             return Future.succeededFuture(1);
         });
         awaitTrue(() -> announced.contains(file.piecesRoot()));
         Peer node = peer("node", Role.NODE);
-        node.bus.answerLocally(Addresses.FIND_PROVIDERS, asked -> {
+        node.bus.answerLocally(BusAddresses.FIND_PROVIDERS, asked -> {
             var record = new ProviderRecord(asked.key(), seeder.contact(), new byte[0], 1, 2);
             return Future.succeededFuture(
                     new Local.ProvidersFound(List.of(seeder.endpoint.identity().sign(record))));
@@ -340,7 +340,7 @@ class PieceTransferTest {
         }
         try (var log = new CapturedLog()) {
             Peer node = peer("node", Role.NODE);
-            node.bus.answerLocally(Addresses.ANNOUNCE, _ -> Future.succeededFuture(1));
+            node.bus.answerLocally(BusAddresses.ANNOUNCE, _ -> Future.succeededFuture(1));
             List<String> lines = log.awaitLine(".*auto-propagation enabled");
             var expected = new ArrayList<String>();
             hashes.forEach(hash -> expected.add("[TORRENT] ✓ Seeding primary shard: " + hash));
@@ -414,7 +414,7 @@ class PieceTransferTest {
                 new Local.Part.Whole(),
                 bytes.length,
                 null);
-        Local.FileFetched fetched = await(node.bus.ask(Addresses.FETCH, wish));
+        Local.FileFetched fetched = await(node.bus.ask(BusAddresses.FETCH, wish));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
 

@@ -37,7 +37,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.store.Damage;
@@ -100,7 +100,7 @@ class RottenFileTest {
 
     private Local.FileFetched fetch(Peer to, Local.Part part) {
         return await(to.bus.ask(
-                Addresses.FETCH,
+                BusAddresses.FETCH,
                 new Local.FetchFile(model.piecesRoot(), "stories.gguf", List.of(seeder.contact()), part)));
     }
 

@@ -28,11 +28,11 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Urgency;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.StoredLayers;
 
 /** Fetches of one model that differ in how urgent they are. The first source has layers 0 to 3 only, so a fetch of others lasts. */
@@ -66,8 +66,8 @@ class UrgencyTest {
 
     private Peer peer(String name, String... settings) {
         var peer = new Peer(directory.resolve(name), Role.NODE, List.of(), settings);
-        peer.bus.listen(Addresses.UNDER_WAY, peer.news::add);
-        peer.bus.listen(Addresses.FETCH_BEGUN, peer.news::add);
+        peer.bus.listen(BusAddresses.UNDER_WAY, peer.news::add);
+        peer.bus.listen(BusAddresses.FETCH_BEGUN, peer.news::add);
         peers.add(peer);
         return peer;
     }
@@ -78,7 +78,7 @@ class UrgencyTest {
 
     private Future<Local.FileFetched> fetch(Peer to, Local.Part part, Urgency urgency, Peer from) {
         return to.bus.ask(
-                Addresses.FETCH,
+                BusAddresses.FETCH,
                 new Local.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part).as(urgency));
     }
 
@@ -89,14 +89,14 @@ class UrgencyTest {
     @Test
     void peersHearOfAnswersUntilTheseEndOrTheirMachineDies() {
         await(node.endpoint.connect(half.contact()));
-        node.bus.tell(Addresses.ANSWERING, true);
+        node.bus.tell(BusAddresses.ANSWERING, true);
         awaitWork(node, Urgency.NOW);
         Peer late = peer("late");
         await(late.endpoint.connect(node.contact()));
         awaitWork(late, Urgency.NOW);
-        node.bus.tell(Addresses.ANSWERING, false);
+        node.bus.tell(BusAddresses.ANSWERING, false);
         awaitWork(late);
-        node.bus.tell(Addresses.ANSWERING, true);
+        node.bus.tell(BusAddresses.ANSWERING, true);
         awaitWork(late, Urgency.NOW);
         node.close();
         awaitWork(late);
@@ -147,7 +147,7 @@ class UrgencyTest {
         var file = new Frame.FileEntry(model.infoHash().hash(), model.piecesRoot(), model.name(), model.length());
         assertThrows(
                 CompletionException.class,
-                () -> await(far.bus.ask(Addresses.FETCH, Local.FetchFile.copy(file, false))));
+                () -> await(far.bus.ask(BusAddresses.FETCH, Local.FetchFile.copy(file, false))));
         assertEquals(List.of(), far.store.list());
 
         var patient = new Peer(
@@ -159,7 +159,7 @@ class UrgencyTest {
         peers.add(patient);
         assertEquals(
                 model.length(),
-                await(patient.bus.ask(Addresses.FETCH, Local.FetchFile.copy(file, true)))
+                await(patient.bus.ask(BusAddresses.FETCH, Local.FetchFile.copy(file, true)))
                         .size());
     }
 
@@ -186,16 +186,16 @@ class UrgencyTest {
         node.awaitNews(Local.FetchBegun.class, _ -> true);
         node.store.adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
         node.bus.tell(
-                Addresses.FILE_STORED,
+                BusAddresses.FILE_STORED,
                 new Local.FileStored(model.piecesRoot(), model.infoHash().hash(), model.name(), model.length()));
         assertEquals(Set.of(Local.Source.LOCAL), await(waiting).bytesBySource().keySet());
     }
 
     /** Every connection that it makes says that it goes through a relay. */
-    private static Peers relayed(Peers real) {
+    private static PeerNetwork relayed(PeerNetwork real) {
         var way = new NetworkPath(new Endpoint("127.0.0.1", 1), false, "a test says so");
         return replacing(
-                Peers.class,
+                PeerNetwork.class,
                 real,
                 "connect",
                 connecting -> ((Future<?>) connecting)

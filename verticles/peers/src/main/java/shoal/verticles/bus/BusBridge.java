@@ -27,12 +27,12 @@ public final class BusBridge {
     }
 
     /** Completes when the cluster's members reach this process. */
-    public static Future<?> open(Vertx own, CommandBus bus, Cluster cluster, NodeId self) {
+    public static Future<?> open(Vertx own, CommandBus bus, ClusteredEventBus cluster, NodeId self) {
         EventBus clustered = cluster.vertx().eventBus();
         Future<Void> requests =
                 new CommandBus(cluster.vertx()).answer(self, envelope -> bus.requestHere(self, envelope));
         Future<Void> broadcasts = clustered
-                .<String>consumer(Addresses.BROADCAST, message -> {
+                .<String>consumer(BusAddresses.BROADCAST, message -> {
                     if (!self.toHex().equals(message.headers().get(SENDER))) {
                         bus.publishHere(message.body());
                     }
@@ -51,13 +51,13 @@ public final class BusBridge {
         Context caller = own.getOrCreateContext();
         Promise<String> reply = Promise.promise();
         clustered
-                .<String>request(Addresses.node(to), envelope, options)
+                .<String>request(BusAddresses.node(to), envelope, options)
                 .map(Message::body)
                 .onComplete(result -> caller.runOnContext(_ -> reply.handle(result)));
         return reply.future();
     }
 
     void broadcast(String envelope) {
-        clustered.publish(Addresses.BROADCAST, envelope, new DeliveryOptions().addHeader(SENDER, self.toHex()));
+        clustered.publish(BusAddresses.BROADCAST, envelope, new DeliveryOptions().addHeader(SENDER, self.toHex()));
     }
 }

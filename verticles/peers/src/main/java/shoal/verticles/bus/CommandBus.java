@@ -75,7 +75,7 @@ public final class CommandBus {
 
     /** Once for each Vertx, before the first message. */
     public static CommandBus install(Vertx vertx) {
-        vertx.eventBus().registerCodec(new LocalCodec());
+        vertx.eventBus().registerCodec(new InProcessCodec());
         return new CommandBus(vertx);
     }
 
@@ -161,7 +161,7 @@ public final class CommandBus {
             return bridge.request(to, envelope, timeout);
         }
         return this.<String>exchange(
-                        Addresses.node(to), envelope, new DeliveryOptions().setSendTimeout(timeout.toMillis()))
+                        BusAddresses.node(to), envelope, new DeliveryOptions().setSendTimeout(timeout.toMillis()))
                 .map(message -> {
                     requireSmall(message.body());
                     return message.body();
@@ -172,7 +172,7 @@ public final class CommandBus {
     public Future<Void> answer(NodeId self, Function<String, Future<String>> handler) {
         return vertx.eventBus()
                 .<String>consumer(
-                        Addresses.node(self),
+                        BusAddresses.node(self),
                         message -> handler.apply(message.body())
                                 .onSuccess(reply -> {
                                     requireSmall(reply);
@@ -190,7 +190,7 @@ public final class CommandBus {
     /** Sends an envelope to every process of the cluster, this one included. */
     public void broadcast(String envelope) {
         requireSmall(envelope);
-        vertx.eventBus().publish(Addresses.BROADCAST, envelope);
+        vertx.eventBus().publish(BusAddresses.BROADCAST, envelope);
         if (shared.bridge instanceof BusBridge bridge) {
             bridge.broadcast(envelope);
         }
@@ -205,18 +205,18 @@ public final class CommandBus {
         var options = new DeliveryOptions()
                 .setLocalOnly(true)
                 .setSendTimeout(Duration.ofDays(7).toMillis());
-        return this.<String>exchange(Addresses.node(self), envelope, options).map(message -> message.body());
+        return this.<String>exchange(BusAddresses.node(self), envelope, options).map(message -> message.body());
     }
 
     /** Hands a broadcast that came by QUIC to this process's listeners. */
     void publishHere(String envelope) {
-        vertx.eventBus().publish(Addresses.BROADCAST, envelope, new DeliveryOptions().setLocalOnly(true));
+        vertx.eventBus().publish(BusAddresses.BROADCAST, envelope, new DeliveryOptions().setLocalOnly(true));
     }
 
     /** Hears what is broadcast. */
     public Future<Void> onBroadcast(Consumer<String> handler) {
         return vertx.eventBus()
-                .<String>consumer(Addresses.BROADCAST, message -> handler.accept(message.body()))
+                .<String>consumer(BusAddresses.BROADCAST, message -> handler.accept(message.body()))
                 .completion();
     }
 
@@ -268,21 +268,21 @@ public final class CommandBus {
         }
     }
 
-    /** @param confirmed as in {@link Addresses#PICTURE} */
+    /** @param confirmed as in {@link BusAddresses#PICTURE} */
     public Future<SwarmPicture> picture(boolean confirmed) {
-        return ask(Addresses.PICTURE, new ResidencyInput.Look(confirmed));
+        return ask(BusAddresses.PICTURE, new ResidencyInput.Look(confirmed));
     }
 
     /** Gives this machine an order of its user. */
     public <R extends Reply> Future<R> give(Order<R> order) {
-        return ask(Addresses.ORDER, order).map(OrderCodec.<R>replyType(order.getClass())::cast);
+        return ask(BusAddresses.ORDER, order).map(OrderCodec.<R>replyType(order.getClass())::cast);
     }
 
     /** Asks the handler of a local address; the answer takes as long as it takes. */
-    public <Q, A> Future<A> ask(Addresses.Ask<Q, A> address, Q question) {
+    public <Q, A> Future<A> ask(BusAddresses.Ask<Q, A> address, Q question) {
         var options = new DeliveryOptions()
                 .setLocalOnly(true)
-                .setCodecName(LocalCodec.NAME)
+                .setCodecName(InProcessCodec.NAME)
                 .setSendTimeout(Duration.ofDays(7).toMillis());
         return this.<A>exchange(nameOf(address), question, options)
                 .map(message -> message.body())
@@ -293,7 +293,7 @@ public final class CommandBus {
     }
 
     /** Answers at a local address. A failure's code and message become the asker's {@link LocalFailure}. */
-    public <Q, A> void answerLocally(Addresses.Ask<Q, A> address, Function<Q, Future<? extends A>> handler) {
+    public <Q, A> void answerLocally(BusAddresses.Ask<Q, A> address, Function<Q, Future<? extends A>> handler) {
         Set<Message<Q>> unanswered = ConcurrentHashMap.newKeySet();
         var owner = (ContextInternal) vertx.getOrCreateContext();
         if (owner.isDeployment()) { // Coordinators and stages end before their askers do.
@@ -314,19 +314,19 @@ public final class CommandBus {
                 answer = Future.failedFuture(failure);
             }
             answer.onComplete(_ -> unanswered.remove(message))
-                    .onSuccess(value -> message.reply(value, new DeliveryOptions().setCodecName(LocalCodec.NAME)))
+                    .onSuccess(value -> message.reply(value, new DeliveryOptions().setCodecName(InProcessCodec.NAME)))
                     .onFailure(failure ->
                             message.fail(CommandException.codeOf(failure).number(), messageOf(failure)));
         });
     }
 
-    private String nameOf(Addresses.Ask<?, ?> address) {
+    private String nameOf(BusAddresses.Ask<?, ?> address) {
         return address.isOfCoordinator() ? address.name() + "." + coordinator : address.name();
     }
 
     /** Tells every listener at a local address. */
-    public <N> void tell(Addresses.Topic<N> address, N news) {
-        var options = new DeliveryOptions().setLocalOnly(true).setCodecName(LocalCodec.NAME);
+    public <N> void tell(BusAddresses.Topic<N> address, N news) {
+        var options = new DeliveryOptions().setLocalOnly(true).setCodecName(InProcessCodec.NAME);
         if (address.isOfCoordinator()) {
             options.addHeader(COORDINATOR, Integer.toString(coordinator));
         }
@@ -334,7 +334,7 @@ public final class CommandBus {
     }
 
     /** Hears what is told at a local address, until unregistered. */
-    public <N> MessageConsumer<?> listen(Addresses.Topic<N> address, Consumer<N> handler) {
+    public <N> MessageConsumer<?> listen(BusAddresses.Topic<N> address, Consumer<N> handler) {
         return listenToAll(address, (from, news) -> {
             if (from == coordinator) {
                 handler.accept(news);
@@ -343,7 +343,7 @@ public final class CommandBus {
     }
 
     /** The same from every coordinator, each by its index. */
-    public <N> MessageConsumer<?> listenToAll(Addresses.Topic<N> address, BiConsumer<Integer, N> handler) {
+    public <N> MessageConsumer<?> listenToAll(BusAddresses.Topic<N> address, BiConsumer<Integer, N> handler) {
         return vertx.eventBus()
                 .<N>localConsumer(
                         address.name(),

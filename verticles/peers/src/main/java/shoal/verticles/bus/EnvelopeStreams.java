@@ -24,7 +24,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Carries envelopes over QUIC to and from the peers that the clustered event bus does not reach. One event loop. */
 public final class EnvelopeStreams extends VerticleBase {
@@ -35,7 +35,7 @@ public final class EnvelopeStreams extends VerticleBase {
 
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(10);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final String cluster;
     private final Predicate<NodeId> isBusMember;
@@ -46,7 +46,7 @@ public final class EnvelopeStreams extends VerticleBase {
     private volatile @Nullable String nodeReady;
 
     /** @param isBusMember whether a peer is or was a member of this process's clustered bus */
-    public EnvelopeStreams(Peers peers, CommandBus bus, String cluster, Predicate<NodeId> isBusMember) {
+    public EnvelopeStreams(PeerNetwork peers, CommandBus bus, String cluster, Predicate<NodeId> isBusMember) {
         this.peers = peers;
         this.bus = bus;
         this.cluster = cluster;

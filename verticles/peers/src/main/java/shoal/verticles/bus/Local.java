@@ -45,7 +45,7 @@ import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.TraceContext;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.order.MemberOrder;
-import shoal.verticles.peer.ForeignSources;
+import shoal.verticles.peer.TorrentPeerSink;
 
 /** What verticles of one process say to each other; passed as they are, without a copy. */
 public sealed interface Local {
@@ -233,12 +233,12 @@ public sealed interface Local {
     record FileDamaged(Metainfo file, Path path, Hash256 usedAs, boolean wasInUse) implements Local {}
 
     /** A fetch is ready for pieces from torrent clients and tabs. @param file as the store has it */
-    record FetchOpened(Metainfo file, ForeignSources sources) implements Local {}
+    record FetchOpened(Metainfo file, TorrentPeerSink sources) implements Local {}
 
     /** @param confirmed what a provisional file has become; else null */
     record FetchClosed(
             Hash256 piecesRoot,
-            ForeignSources sources,
+            TorrentPeerSink sources,
             @Nullable Metainfo confirmed) implements Local {}
 
     /** A torrent has told what a hash stands for, so a fetch that waits for the metadata can go on. */
@@ -418,7 +418,7 @@ public sealed interface Local {
             implements Local {}
 
     /** This process has reached a milestone. @param text what happened, for a person to read */
-    record Reached(Milestone milestone, String text) implements Local {}
+    record Reached(StartupMilestone milestone, String text) implements Local {}
 
     /** A token has passed through every stage. */
     record SwarmReady(String model, List<StageOf> stages, List<StageOf> spares) implements Local {}
@@ -551,7 +551,7 @@ public sealed interface Local {
     }
 
     /**
-     * Starts a generation. Its news go to {@link Addresses#generation}, where the caller must be listening already.
+     * Starts a generation. Its news go to {@link BusAddresses#generation}, where the caller must be listening already.
      *
      * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit
      * @param chosen the sampling settings that the model's recommendations must not replace
@@ -831,7 +831,7 @@ public sealed interface Local {
                         receipt);
             }
 
-            public Ended timedBy(AnswerClock clock) {
+            public Ended timedBy(ResponseTiming clock) {
                 return new Ended(
                         events,
                         reason,

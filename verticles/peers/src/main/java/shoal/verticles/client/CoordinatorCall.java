@@ -35,12 +35,12 @@ import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Coordinators;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.bus.CoordinatorDiscovery;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.WakeRequest;
 
 /** One question to a coordinator by QUIC. An {@link AnswerOwner} takes it on to those that take over. One event loop. */
@@ -56,7 +56,7 @@ final class CoordinatorCall {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     private final Vertx vertx;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final Frame.Generate original;
     private final @Nullable SamplingValues chosen;
     private final GenerateClient.Listener heard;
@@ -69,7 +69,7 @@ final class CoordinatorCall {
 
     private final Set<Endpoint> dialling = new HashSet<>();
     private final Map<NodeId, Supplier<Future<PeerConnection>>> coordinators = new LinkedHashMap<>();
-    private @Nullable MachineDriver<Input<Frame>, Effect<Frame>> driver;
+    private @Nullable StateMachineDriver<Input<Frame>, Effect<Frame>> driver;
     private @Nullable Telling telling;
     private Frame.@Nullable GenerationStarted started;
 
@@ -90,7 +90,7 @@ final class CoordinatorCall {
 
     CoordinatorCall(
             Vertx vertx,
-            Peers endpoint,
+            PeerNetwork endpoint,
             Frame.Generate request,
             @Nullable SamplingValues chosen,
             GenerateClient.Listener heard) {
@@ -162,7 +162,7 @@ final class CoordinatorCall {
         model = duty == null ? null : duty.model();
         refused = follows ? null : next::accept;
         if (!whole.future().isComplete()) {
-            driver = new MachineDriver<>(
+            driver = new StateMachineDriver<>(
                     vertx, new AnswerOwner<>(), new Input.Tick<>(), this::carryOut, (_, fault) -> whole.tryFail(fault));
             feed(new Input.Known<>(List.copyOf(coordinators.keySet())));
             feed(new Input.Begin<>(follows ? null : first));
@@ -231,7 +231,7 @@ final class CoordinatorCall {
         return peer.ask(StreamKind.DHT, new Frame.FindProviders(DhtKeys.cluster(peer.cluster())), ASK_TIMEOUT)
                 .onSuccess(answer -> {
                     if (answer instanceof Frame.Providers providers) {
-                        Coordinators.among(providers.records(), peer.id())
+                        CoordinatorDiscovery.among(providers.records(), peer.id())
                                 .forEach(other -> coordinators.putIfAbsent(other.id(), () -> endpoint.connect(other)));
                     }
                 })

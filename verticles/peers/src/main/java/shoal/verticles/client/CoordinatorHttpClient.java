@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -27,7 +27,7 @@ public final class CoordinatorHttpClient {
 
     /** Asks each about its model. An error is a page too, and those that do not answer are left out. */
     public static Future<List<JsonNode>> ofEach(
-            Peers peers, List<CoordinatorCard> cards, String path, String user, int maxBytes) {
+            PeerNetwork peers, List<CoordinatorCard> cards, String path, String user, int maxBytes) {
         List<Future<JsonNode>> asked = cards.stream()
                 .map(card -> get(
                         peers,
@@ -46,7 +46,7 @@ public final class CoordinatorHttpClient {
 
     /** @param user on whose behalf it is asked; empty for the machine's own */
     public static Future<JsonNode> get(
-            Peers peers, NodeId coordinator, String path, String user, Duration timeout, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, String path, String user, Duration timeout, int maxBytes) {
         return ask(
                 peers,
                 coordinator,
@@ -56,14 +56,14 @@ public final class CoordinatorHttpClient {
     }
 
     public static Future<JsonNode> ask(
-            Peers peers, NodeId coordinator, Frame.DoorAsk ask, Duration timeout, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, Frame.DoorAsk ask, Duration timeout, int maxBytes) {
         Timer timer = peers.vertx().timer(timeout.toMillis());
         return ask(peers, coordinator, ask, timer, maxBytes).andThen(_ -> timer.cancel());
     }
 
     /** @param givenUp ends the request when it succeeds. Until then the request lasts as long as its connection. */
     public static Future<JsonNode> ask(
-            Peers peers, NodeId coordinator, Frame.DoorAsk ask, Future<Void> givenUp, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, Frame.DoorAsk ask, Future<Void> givenUp, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         peers.connect(coordinator)

@@ -14,7 +14,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks a coordinator to go on with a text, and hears it token by token. */
@@ -110,7 +110,7 @@ public final class GenerateClient implements AutoCloseable {
      * @param withdrawn ends the request when it completes
      */
     public static Future<Answer> generate(
-            Peers peers,
+            PeerNetwork peers,
             List<Endpoint> coordinators,
             Frame.Generate request,
             SamplingValues chosen,

@@ -35,7 +35,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
@@ -65,7 +65,7 @@ public final class SwarmProbe implements AutoCloseable {
             Environment environment,
             @Nullable ClusterSecret secret,
             String software,
-            Function<NodeId, @Nullable Admission> membership) {
+            Function<NodeId, @Nullable PeerAuthorizer> membership) {
         Identity key = Identity.create();
         endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,

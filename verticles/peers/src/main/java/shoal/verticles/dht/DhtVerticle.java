@@ -30,15 +30,15 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Milestone;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** This process as a node of the DHT. Each question is a stream of its own. */
 public final class DhtVerticle extends VerticleBase {
@@ -50,7 +50,7 @@ public final class DhtVerticle extends VerticleBase {
     /** Peers give their connections up after this long a silence. */
     private static final Duration MIN_STANDSTILL = Duration.ofSeconds(10);
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final List<Endpoint> bootstrap;
     private final String cluster;
@@ -72,18 +72,18 @@ public final class DhtVerticle extends VerticleBase {
     private long epochMillisAtZero;
     private long nextRequest = 1;
     private long nextQuery = 1;
-    private MachineDriver<Dht.Input, Dht.Effect> driver;
+    private StateMachineDriver<Dht.Input, Dht.Effect> driver;
     private Dht dht;
 
     private record Query(Promise<Local.ProvidersFound> done, Map<NodeId, SignedRecord> records) {}
 
-    public DhtVerticle(Peers endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
+    public DhtVerticle(PeerNetwork endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
         this(endpoint, bus, bootstrap, cluster, role, InstantSource.system());
     }
 
     @SuppressWarnings("NullAway.Init") // driver and dht are made when the verticle starts
     public DhtVerticle(
-            Peers endpoint,
+            PeerNetwork endpoint,
             CommandBus bus,
             List<Endpoint> bootstrap,
             String cluster,
@@ -120,7 +120,7 @@ public final class DhtVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        checkedNanos = MachineDriver.nowNanos();
+        checkedNanos = StateMachineDriver.nowNanos();
         epochMillisAtZero = readEpochMillisAtZero();
         advertised = endpoint.advertised();
         dht = new Dht(
@@ -129,7 +129,7 @@ public final class DhtVerticle extends VerticleBase {
                 TimeUnit.MILLISECONDS.toSeconds(epochMillisAtZero),
                 new SplittableRandom(new SecureRandom().nextLong()),
                 endpoint.identity()::sign);
-        driver = new MachineDriver<>(vertx, dht, new Dht.Tick(), this::carryOut);
+        driver = new StateMachineDriver<>(vertx, dht, new Dht.Tick(), this::carryOut);
         vertx.setPeriodic(CLOCK_CHECK_MILLIS, _ -> {
             followWallClock();
             followAddresses();
@@ -139,9 +139,9 @@ public final class DhtVerticle extends VerticleBase {
         followServers(List.of());
         endpoint.onPeer(_ -> endpoint.connected().onSuccess(this::followServers));
         endpoint.onStream(StreamKind.DHT, this::answer);
-        bus.answerLocally(Addresses.FIND_PROVIDERS, this::findProviders);
-        bus.answerLocally(Addresses.ANNOUNCE, this::announce);
-        bus.listen(Addresses.WITHDRAW, gone -> driver.feed(new Dht.Withdraw(gone.key())));
+        bus.answerLocally(BusAddresses.FIND_PROVIDERS, this::findProviders);
+        bus.answerLocally(BusAddresses.ANNOUNCE, this::announce);
+        bus.listen(BusAddresses.WITHDRAW, gone -> driver.feed(new Dht.Withdraw(gone.key())));
         if (saved != null) {
             saved.contacts().forEach(endpoint::introduce);
             driver.feed(new Dht.Remembered(saved.contacts()));
@@ -158,7 +158,7 @@ public final class DhtVerticle extends VerticleBase {
     }
 
     private long readEpochMillisAtZero() {
-        return wallClock.millis() - TimeUnit.NANOSECONDS.toMillis(MachineDriver.nowNanos());
+        return wallClock.millis() - TimeUnit.NANOSECONDS.toMillis(StateMachineDriver.nowNanos());
     }
 
     /** A server on a new connection may have restarted, and few others have what it has lost. */
@@ -221,7 +221,7 @@ public final class DhtVerticle extends VerticleBase {
      * stopped process, and only the late timer tells.
      */
     private void followWallClock() {
-        Duration standstill = Duration.ofNanos(MachineDriver.nowNanos() - checkedNanos);
+        Duration standstill = Duration.ofNanos(StateMachineDriver.nowNanos() - checkedNanos);
         checkedNanos += standstill.toNanos();
         long jump = readEpochMillisAtZero() - epochMillisAtZero;
         if (Math.abs(jump) >= MIN_JUMP_MILLIS) {
@@ -306,9 +306,9 @@ public final class DhtVerticle extends VerticleBase {
                 if (role == Role.NODE && holders > 0 && !announcedCluster && key.equals(DhtKeys.cluster(cluster))) {
                     announcedCluster = true;
                     bus.tell(
-                            Addresses.MILESTONE,
+                            BusAddresses.MILESTONE,
                             new Local.Reached(
-                                    Milestone.DHT_JOINED,
+                                    StartupMilestone.DHT_JOINED,
                                     "joined the DHT and announced itself; " + holders + " peers keep the record"));
                 }
                 List<Promise<Integer>> waiting = announcing.remove(key);

@@ -52,7 +52,7 @@ public final class EffectLoop<I, O> {
         try {
             while (!waiting.isEmpty()) {
                 try {
-                    for (O effect : machine.handle(waiting.remove(), MachineDriver.nowNanos())) {
+                    for (O effect : machine.handle(waiting.remove(), StateMachineDriver.nowNanos())) {
                         carryOut(effect);
                     }
                 } catch (RuntimeException failure) {

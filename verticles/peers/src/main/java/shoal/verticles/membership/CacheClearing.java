@@ -16,14 +16,14 @@ import shoal.codec.member.Member;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Clears KV caches on all machines of a swarm. One event loop. */
-public record CacheClearing(Peers peers, CommandBus bus, SwarmBook book) {
+public record CacheClearing(PeerNetwork peers, CommandBus bus, SwarmBook book) {
     /** For a connection. The exchange has a longer limit of its own, since it waits until the files are deleted. */
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
@@ -97,7 +97,7 @@ public record CacheClearing(Peers peers, CommandBus bus, SwarmBook book) {
     private Future<Reply.Swept> sweep(Member member) {
         var order = new MemberOrder.SweepCaches();
         return member.id().equals(book.machine())
-                ? bus.ask(Addresses.SWEEP_CACHES, order)
+                ? bus.ask(BusAddresses.SWEEP_CACHES, order)
                 : peers.connect(member.id()).compose(peer -> order.sendTo(peer, SWEEP_TIMEOUT));
     }
 
@@ -105,7 +105,7 @@ public record CacheClearing(Peers peers, CommandBus bus, SwarmBook book) {
         return peers.connect(member.id())
                 .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(peer -> peer.has(Extension.KV)
-                        ? bus.ask(Addresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED)
+                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED)
                         : Future.succeededFuture(Outcome.OLDER))
                 .otherwise(Outcome.PENDING);
     }

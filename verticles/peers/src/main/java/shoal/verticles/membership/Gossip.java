@@ -9,7 +9,7 @@ import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Chooses who is told a machine's news. If each member of a large swarm told all others, one change would cost the square of its size. */
 public final class Gossip {
@@ -40,7 +40,7 @@ public final class Gossip {
      * The first controller tells all that are connected. Any other member tells that one, and the peers that the roster does not list. News
      * that is lost on this way comes with a member's next call on the controllers.
      */
-    public static Future<List<PeerConnection>> audience(Peers peers, SwarmBook book) {
+    public static Future<List<PeerConnection>> audience(PeerNetwork peers, SwarmBook book) {
         return peers.connected().map(all -> {
             Roster roster = book.roster();
             Set<NodeId> connected = all.stream().map(PeerConnection::id).collect(Collectors.toSet());

@@ -32,10 +32,10 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.Pulse;
+import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -43,7 +43,7 @@ import shoal.verticles.order.Reply;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Keeps a machine's connections in step with the roster. Members exchange their records when they connect and after each change, so a removal
@@ -64,7 +64,7 @@ public final class MembershipVerticle extends VerticleBase {
     /** The answers that end within this time make one piece of news. */
     private static final Duration USAGE_PAUSE = Duration.ofSeconds(2);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
 
@@ -80,7 +80,7 @@ public final class MembershipVerticle extends VerticleBase {
     private PersonLinks links;
 
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
-    public MembershipVerticle(Peers peers, CommandBus bus, SwarmBook book) {
+    public MembershipVerticle(PeerNetwork peers, CommandBus bus, SwarmBook book) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -91,9 +91,9 @@ public final class MembershipVerticle extends VerticleBase {
         exchange = new RecordExchange(context, book);
         older = new OlderPeers(context, book);
         links = new PersonLinks(peers, book, older);
-        bus.answerLocally(Addresses.REDEEM_LINK, links::redeem);
+        bus.answerLocally(BusAddresses.REDEEM_LINK, links::redeem);
         bus.answerLocally(
-                Addresses.EXCHANGE_RECORDS,
+                BusAddresses.EXCHANGE_RECORDS,
                 id -> peers.connect(id).compose(exchange::with).map(true));
         peers.onStream(StreamKind.MEMBERS, stream -> stream.onFrame(frame -> answer(stream, frame)));
         peers.onPeer(peer -> {
@@ -113,7 +113,7 @@ public final class MembershipVerticle extends VerticleBase {
         book.usage().onCount(() -> context.runOnContext(_ -> counted()));
         introduce();
         call();
-        var calls = new Pulse(vertx, CALL_INTERVAL.toMillis(), REST.toMillis(), () -> {
+        var calls = new BackoffTimer(vertx, CALL_INTERVAL.toMillis(), REST.toMillis(), () -> {
             boolean missesOne = !unanswered.isEmpty();
             call();
             vertx.executeBlocking(
@@ -178,7 +178,7 @@ public final class MembershipVerticle extends VerticleBase {
         exchangeWithAll()
                 .timeout(FAREWELL.toMillis(), TimeUnit.MILLISECONDS)
                 .transform(_ -> peers.readmit())
-                .onComplete(_ -> bus.tell(Addresses.MEMBERS_REMOVED, removed));
+                .onComplete(_ -> bus.tell(BusAddresses.MEMBERS_REMOVED, removed));
     }
 
     /** A machine that may coordinate names that role, in the DHT and in its hellos. An earlier version goes by the hello alone. */
@@ -188,7 +188,7 @@ public final class MembershipVerticle extends VerticleBase {
         if (changed && right != Right.GUEST) {
             byte[] role = book.admission().role(Role.NODE).text().getBytes(StandardCharsets.UTF_8);
             bus.ask(
-                    Addresses.ANNOUNCE,
+                    BusAddresses.ANNOUNCE,
                     new Local.Announce(DhtKeys.cluster(book.roster().charter().cluster()), role));
             peers.connected()
                     .onSuccess(all -> all.stream()
@@ -301,18 +301,18 @@ public final class MembershipVerticle extends VerticleBase {
         return switch (OrderCodec.readMemberOrder(frame)) {
             case null -> throw notTaken(frame);
             case MemberOrder.Standing _ -> Future.succeededFuture(new Reply.Done());
-            case MemberOrder.Capacity order -> bus.ask(Addresses.CAPACITY, order);
-            case MemberOrder.SweepCaches order -> bus.ask(Addresses.SWEEP_CACHES, order);
-            case MemberOrder.Warnings order -> bus.ask(Addresses.WARNINGS, order);
-            case MemberOrder.Program order -> bus.ask(Addresses.PROGRAM, order);
-            case MemberOrder.ProgramPart order -> bus.ask(Addresses.PROGRAM_PART, order);
+            case MemberOrder.Capacity order -> bus.ask(BusAddresses.CAPACITY, order);
+            case MemberOrder.SweepCaches order -> bus.ask(BusAddresses.SWEEP_CACHES, order);
+            case MemberOrder.Warnings order -> bus.ask(BusAddresses.WARNINGS, order);
+            case MemberOrder.Program order -> bus.ask(BusAddresses.PROGRAM, order);
+            case MemberOrder.ProgramPart order -> bus.ask(BusAddresses.PROGRAM_PART, order);
             case MemberOrder.Requests _, MemberOrder.CancelRequests _
             when !book.administrators().contains(peer.id()) -> throw notTaken(frame);
-            case MemberOrder.Requests order -> bus.ask(Addresses.REQUESTS, order);
-            case MemberOrder.CancelRequests order -> bus.ask(Addresses.CANCEL_REQUESTS, order);
+            case MemberOrder.Requests order -> bus.ask(BusAddresses.REQUESTS, order);
+            case MemberOrder.CancelRequests order -> bus.ask(BusAddresses.CANCEL_REQUESTS, order);
             case MemberOrder.Entrance order -> {
                 older.hear(peer, order);
-                yield bus.ask(Addresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));
+                yield bus.ask(BusAddresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));
             }
             case MemberOrder.People order ->
                 vertx.executeBlocking(

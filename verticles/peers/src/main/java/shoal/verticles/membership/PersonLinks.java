@@ -14,10 +14,10 @@ import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Takes a person's link to an administrator, which turns it into a key. The lists of people travel along, so the key holds at once. */
-record PersonLinks(Peers peers, SwarmBook book, OlderPeers messages) {
+record PersonLinks(PeerNetwork peers, SwarmBook book, OlderPeers messages) {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     /** The administrator's side. It blocks. */

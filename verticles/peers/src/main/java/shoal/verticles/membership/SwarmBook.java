@@ -30,7 +30,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerRefusedException;
 
 /**
@@ -277,24 +277,24 @@ public final class SwarmBook {
     }
 
     /** What this machine shows, and how it judges others. */
-    public Admission admission() {
+    public PeerAuthorizer admission() {
         return admission(machine());
     }
 
     /** The same for a key that acts for this machine, as a command's does. */
-    public Admission admission(NodeId key) {
+    public PeerAuthorizer admission(NodeId key) {
         return admission(key, key.equals(machine()));
     }
 
     /** The same for a command that has the machine's key, and exchanges records alone. */
-    public Admission admissionOfCommand() {
+    public PeerAuthorizer admissionOfCommand() {
         return admission(machine(), false);
     }
 
-    private Admission admission(NodeId key, boolean isMachine) {
+    private PeerAuthorizer admission(NodeId key, boolean isMachine) {
         ByteBuffer proof = Membership.proof(opened.membership(), machine, key);
 
-        return new Admission() {
+        return new PeerAuthorizer() {
             @Override
             public Role role(Role configured) {
                 return isMachine && right() == Right.COORDINATE ? Role.COORDINATOR : configured;

@@ -25,7 +25,7 @@ public interface FrameStream {
     FrameStream lendBulk();
 
     /** What the bytes of the piece that is being handled lie in; null where they are the handler's. */
-    @Nullable Lease lease();
+    @Nullable PooledBuffer lease();
 
     /** The peer has sent its last frame. */
     FrameStream onEnd(Runnable handler);

@@ -72,14 +72,14 @@ public interface PeerConnection {
 
     /** Whether its packets take a line that others need too, which loopback is not. */
     default boolean crossesNetwork() {
-        return !way().isDirect() || !Reach.isLoopback(remote());
+        return !way().isDirect() || !AddressScopes.isLoopback(remote());
     }
 
     /** The host at which the peer's own machine answers; null where a relay or a known router stands between. */
     @Nullable String machineHost();
 
-    /** {@link Traffic#NONE} for a connection that can only ever be direct. */
-    Traffic traffic();
+    /** {@link TrafficCounters#NONE} for a connection that can only ever be direct. */
+    TrafficCounters traffic();
 
     /** Whether it takes connections, and so can be told to others. */
     boolean isReachable();

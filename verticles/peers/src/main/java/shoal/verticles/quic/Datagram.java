@@ -37,7 +37,7 @@ final class Datagram {
     static final int BOUND_SEALED_BYTES = 44;
 
     /** A BIND is padded to the size of its answer, so that a relay amplifies nothing. */
-    static final int BIND_BYTES = BOUND_SEALED_BYTES + Seal.SIZE_BYTES;
+    static final int BIND_BYTES = BOUND_SEALED_BYTES + DatagramMac.SIZE_BYTES;
 
     static final int IS_BOUND = 1;
     static final int IS_SPENT = 2;

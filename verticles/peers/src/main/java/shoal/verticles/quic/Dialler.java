@@ -21,13 +21,13 @@ import shoal.codec.wire.ErrorCode;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.peer.PeerRefusedException;
 
-/** Makes connections: to an address, or by a {@link Race} to an id. On the endpoint's event loop. */
+/** Makes connections: to an address, or by a {@link DialRace} to an id. On the endpoint's event loop. */
 final class Dialler {
-    private final Routing routing;
+    private final NatTraversal routing;
     private final ContextInternal loop;
     private final QuicEndpoint.Settings settings;
-    private final Greeting greeting;
-    private final Set<Race> races = new HashSet<>();
+    private final HelloHandshake greeting;
+    private final Set<DialRace> races = new HashSet<>();
     private final Map<NodeId, Shared> shared = new HashMap<>();
     private UdpTuning.@Nullable Client client;
     private UdpTuning.@Nullable Client beside;
@@ -35,10 +35,10 @@ final class Dialler {
     private static final class Shared {
         final Promise<QuicPeer> connected = Promise.promise();
 
-        @Nullable Race race;
+        @Nullable DialRace race;
     }
 
-    Dialler(Routing routing, ContextInternal loop, QuicEndpoint.Settings settings, Greeting greeting) {
+    Dialler(NatTraversal routing, ContextInternal loop, QuicEndpoint.Settings settings, HelloHandshake greeting) {
         this.routing = routing;
         this.loop = loop;
         this.settings = settings;
@@ -78,7 +78,7 @@ final class Dialler {
         var begun = new Shared();
         shared.put(id, begun);
         withEachSecret(false, secret -> {
-                    Race race = race(id.hash().toBytes(), hints, secret, false);
+                    DialRace race = race(id.hash().toBytes(), hints, secret, false);
                     begun.race = race;
                     return race.outcome();
                 })
@@ -95,8 +95,8 @@ final class Dialler {
         return shared.containsKey(id);
     }
 
-    private Race race(byte[] idPrefix, List<Endpoint> hints, @Nullable ClusterSecret secret, boolean guest) {
-        var race = new Race(routing, idPrefix, (connection, target) -> greet(connection, target, secret, guest));
+    private DialRace race(byte[] idPrefix, List<Endpoint> hints, @Nullable ClusterSecret secret, boolean guest) {
+        var race = new DialRace(routing, idPrefix, (connection, target) -> greet(connection, target, secret, guest));
         races.add(race);
         race.outcome().onComplete(_ -> races.remove(race));
         race.add(hints);
@@ -178,7 +178,7 @@ final class Dialler {
     }
 
     void cancel() {
-        List.copyOf(races).forEach(Race::cancel);
+        List.copyOf(races).forEach(DialRace::cancel);
     }
 
     Future<Void> close() {

@@ -17,10 +17,10 @@ import shoal.codec.relay.Mark;
 import shoal.codec.relay.PathChoice;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.Frame;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.NetworkPath;
-import shoal.verticles.peer.Reach;
-import shoal.verticles.peer.Traffic;
+import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.TrafficCounters;
 
 /**
  * Carries one QUIC connection on a route that may change. Until the hello is done it keeps its first route; then a {@link PathChoice}
@@ -52,11 +52,11 @@ final class Link implements Underlay.Carrier {
     /** The machine hears of traffic this often at most. */
     private static final long NOTICE_NANOS = 40_000_000;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final Underlay underlay;
     private final long number;
     private final InetSocketAddress alias;
-    private final Hash256 key = Seal.newKey();
+    private final Hash256 key = DatagramMac.newKey();
     private final LinkActivity activity = new LinkActivity();
     private Mark peerMark;
     private Route route;
@@ -67,10 +67,10 @@ final class Link implements Underlay.Carrier {
     private boolean hasTwoPaths;
     private PathChoice.Reason reason = PathChoice.Reason.SEARCHING;
     private @Nullable QuicPeer peer;
-    private @Nullable MachineDriver<PathChoice.Input, PathChoice.Effect> driver;
+    private @Nullable StateMachineDriver<PathChoice.Input, PathChoice.Effect> driver;
     private @Nullable PathChoice choice;
-    private @Nullable Seal ownSeal;
-    private @Nullable Seal peerSeal;
+    private @Nullable DatagramMac ownSeal;
+    private @Nullable DatagramMac peerSeal;
     private Frame.@Nullable PathOffer offered;
     private Frame.@Nullable PathOffer peersOffer;
     private List<Endpoint> peersOwn = List.of();
@@ -88,7 +88,7 @@ final class Link implements Underlay.Carrier {
     private volatile long directBytes;
     private volatile long relayedBytes;
 
-    Link(Routing routing, long number, Mark peerMark, Route route) {
+    Link(NatTraversal routing, long number, Mark peerMark, Route route) {
         this.routing = routing;
         this.underlay = routing.underlay();
         this.number = number;
@@ -113,7 +113,7 @@ final class Link implements Underlay.Carrier {
     }
 
     long silenceNanos() {
-        return MachineDriver.nowNanos() - heardNanos;
+        return StateMachineDriver.nowNanos() - heardNanos;
     }
 
     void onUnknown(Runnable handler) {
@@ -162,7 +162,7 @@ final class Link implements Underlay.Carrier {
         }
         packet.release();
         count(route, size);
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         if (now - sentNanos >= NOTICE_NANOS) {
             sentNanos = now;
             notice(new PathChoice.Input.Sent());
@@ -216,7 +216,7 @@ final class Link implements Underlay.Carrier {
 
     private void deliver(ByteBuf packet, Route from) {
         count(from, packet.readableBytes());
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         if (now - heardNanos >= NOTICE_NANOS) {
             heardNanos = now;
             notice(new PathChoice.Input.Heard(from));
@@ -226,7 +226,7 @@ final class Link implements Underlay.Carrier {
 
     /** After the codec's present work, which an effect must not enter again. */
     private void notice(PathChoice.Input input) {
-        activity.note(input instanceof PathChoice.Input.Sent, MachineDriver.nowNanos());
+        activity.note(input instanceof PathChoice.Input.Sent, StateMachineDriver.nowNanos());
         // In a house, quick probes pay only where a cable and Wi-Fi can stand in for each other.
         if (driver != null && (!isInHouse || activity.isUnanswered() || hasTwoPaths && activity.isBusy())) {
             routing.later(() -> {
@@ -270,11 +270,11 @@ final class Link implements Underlay.Carrier {
         if (ownSeal == null) {
             return;
         }
-        ByteBuf probe = ownSeal.append(Datagram.allocate(PROBE_SEALED_BYTES + Seal.SIZE_BYTES)
+        ByteBuf probe = ownSeal.append(Datagram.allocate(PROBE_SEALED_BYTES + DatagramMac.SIZE_BYTES)
                 .writeByte(kind)
                 .writeBoolean(on instanceof Route.Direct)
                 .writeLong(nonce)
-                .writeLong(MachineDriver.nowNanos()));
+                .writeLong(StateMachineDriver.nowNanos()));
         int size = padded ? LARGE_BYTES : probe.readableBytes();
         int padding = size - probe.readableBytes();
         write(on, begin(on, size).writeBytes(probe).writeZero(padding), underlay.newPromise());
@@ -287,7 +287,7 @@ final class Link implements Underlay.Carrier {
     /** The hello is done. */
     void established(QuicPeer made) {
         peer = made;
-        ownSeal = new Seal(key);
+        ownSeal = new DatagramMac(key);
         routing.links().proven(this);
         follow();
         offer();
@@ -314,10 +314,10 @@ final class Link implements Underlay.Carrier {
             feed(new PathChoice.Input.PunchAt(nanos));
         } else if (frame instanceof Frame.PathOffer offer && peer != null && !closed) {
             if (driver == null) {
-                peerSeal = new Seal(offer.key());
+                peerSeal = new DatagramMac(offer.key());
                 peerMark = Mark.of(peer.id(), offer.salt());
-                choice = new PathChoice(route, peer.isOutgoing(), Seal.RANDOM);
-                driver = new MachineDriver<>(routing.vertx(), choice, new PathChoice.Input.Tick(), this::carryOut);
+                choice = new PathChoice(route, peer.isOutgoing(), DatagramMac.RANDOM);
+                driver = new StateMachineDriver<>(routing.vertx(), choice, new PathChoice.Input.Tick(), this::carryOut);
                 feed(new PathChoice.Input.Relays(routing.routesTo(peerMark)));
             }
             peersOffer = offer;
@@ -395,7 +395,7 @@ final class Link implements Underlay.Carrier {
         machineHost = address != null && peersOwn.contains(Ip.endpoint(address))
                 ? Ip.endpoint(address).host()
                 : null;
-        isInHouse = address != null && elsewhere && machineHost != null && Reach.isPrivate(address.getAddress());
+        isInHouse = address != null && elsewhere && machineHost != null && AddressScopes.isPrivate(address.getAddress());
         if (choice != null) {
             choice.setLocal(isInHouse);
             hasTwoPaths = choice.rates().size() > 1;
@@ -452,8 +452,8 @@ final class Link implements Underlay.Carrier {
         return machineHost;
     }
 
-    Traffic traffic() {
-        return new Traffic(directBytes, relayedBytes);
+    TrafficCounters traffic() {
+        return new TrafficCounters(directBytes, relayedBytes);
     }
 
     void close() {

@@ -21,18 +21,18 @@ final class Links {
     /** A client pads its first packet to this size (RFC 9000, section 14.1). */
     private static final int FIRST_PACKET_BYTES = 1200;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final boolean accepts;
     private final Map<Long, Link> links = new HashMap<>();
     private final SequencedSet<Link> unproven = new LinkedHashSet<>();
 
-    Links(Routing routing, boolean accepts) {
+    Links(NatTraversal routing, boolean accepts) {
         this.routing = routing;
         this.accepts = accepts;
     }
 
     Link dial(Mark peer, Route route) {
-        var link = new Link(routing, Seal.RANDOM.nextLong() & ~1L, peer, route);
+        var link = new Link(routing, DatagramMac.RANDOM.nextLong() & ~1L, peer, route);
         links.put(link.number(), link);
         return link;
     }

@@ -18,7 +18,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.quic.NetworkFacts.Mapping;
 import shoal.verticles.quic.NetworkFacts.Strangers;
 
@@ -34,7 +34,7 @@ final class NetworkCheck {
     /** Path MTU discovery needs packets to ride on, and some round trips for each size that fails. */
     private static final int MTU_PINGS = 75;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final Endpoint relay;
     private final Set<Long> knocks = new HashSet<>();
     private @Nullable Endpoint outer;
@@ -45,7 +45,7 @@ final class NetworkCheck {
     /** @param knocked whether the relay's datagram came in before one went out to its port */
     private record Seen(Endpoint observed, boolean knocked) {}
 
-    NetworkCheck(Routing routing, Endpoint relay) {
+    NetworkCheck(NatTraversal routing, Endpoint relay) {
         this.routing = routing;
         this.relay = relay;
     }
@@ -88,7 +88,7 @@ final class NetworkCheck {
         Future<Void> mapped = ask(peer, at, false).compose(quiet -> {
             mapping = !quiet.observed().equals(first)
                     ? Mapping.NEW_FOR_EACH
-                    : routing.ownAddresses().contains(first) || Reach.isLoopback(first)
+                    : routing.ownAddresses().contains(first) || AddressScopes.isLoopback(first)
                             ? Mapping.NONE
                             : Mapping.SAME_FOR_ALL;
             return ask(peer, at, true).map(second -> {
@@ -103,7 +103,7 @@ final class NetworkCheck {
     }
 
     private Future<Seen> ask(QuicPeer peer, InetSocketAddress at, boolean knock) {
-        long nonce = Seal.RANDOM.nextLong();
+        long nonce = DatagramMac.RANDOM.nextLong();
         return peer.open(StreamKind.RELAY).compose(stream -> {
             Promise<Seen> seen = Promise.promise();
             Future<Seen> bounded = seen.future().timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);

@@ -24,15 +24,15 @@ final class OutsideCheck {
     private static final int COPIES = 3;
     private static final long TIMEOUT_MILLIS = 5000;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final Set<DatagramSocket> sockets = new HashSet<>();
 
-    OutsideCheck(Routing routing) {
+    OutsideCheck(NatTraversal routing) {
         this.routing = routing;
     }
 
     void answer(FrameStream stream, long nonce, boolean knock) {
-        InetSocketAddress asker = Ip.literal(Greeting.remote(((QuicPeer) stream.peer()).connection()));
+        InetSocketAddress asker = Ip.literal(HelloHandshake.remote(((QuicPeer) stream.peer()).connection()));
         if (asker == null || Ip.isAlias(asker) || ((QuicPeer) stream.peer()).isOutgoing()) {
             stream.refuse(ErrorCode.UNSUPPORTED, "a check needs a direct connection over UDP, made by the asker.");
             return;

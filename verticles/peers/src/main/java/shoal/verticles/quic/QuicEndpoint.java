@@ -64,19 +64,19 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.Registered;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.RelayRegistration;
 
 /**
  * This process's QUIC: takes connections, makes them, keeps one to each peer, and hands each stream to the verticle that registered for its
  * kind. Mutual TLS with self-signed certificates; a peer's identity follows from its key. All state lives on one event loop;
  * methods may be called from any thread, and futures complete on the caller's context.
  */
-public final class QuicEndpoint implements Peers {
+public final class QuicEndpoint implements PeerNetwork {
     /** The newest application protocol. */
     public static final String PROTOCOL = Protocol.NEWEST.alpn();
 
@@ -93,7 +93,7 @@ public final class QuicEndpoint implements Peers {
     private static final long CONNECTION_WINDOW_BYTES = 64L << 20;
     private static final long STREAM_WINDOW_BYTES = 32L << 20;
     private static final int MAX_STREAMS = 4096;
-    /** That others have made, and on which they have rights. {@link Strangers} bounds the rest. */
+    /** That others have made, and on which they have rights. {@link UnauthenticatedConnections} bounds the rest. */
     private static final int MAX_TAKEN = 1024;
 
     /** A frame gets its memory when it is announced, so the guests in the pool can claim no more than 8 MiB. */
@@ -111,10 +111,10 @@ public final class QuicEndpoint implements Peers {
     private final Timeouts timeout;
     private final int maxTaken;
     private final ContextInternal loop;
-    private final Acceptors acceptors = new Acceptors();
+    private final StreamAcceptors acceptors = new StreamAcceptors();
 
     private final Map<NodeId, QuicPeer> peers = new HashMap<>();
-    /** Connections under a {@link StaleCheck}. Callers wait for its verdict, since what they sent into a dead one would vanish unnoticed. */
+    /** Connections under a {@link StaleConnectionCheck}. Callers wait for its verdict, since what they sent into a dead one would vanish unnoticed. */
     private final Map<QuicPeer, Future<?>> doubted = new HashMap<>();
 
     private final Set<QuicPeer> connections = new HashSet<>();
@@ -126,12 +126,12 @@ public final class QuicEndpoint implements Peers {
     private volatile Supplier<Future<?>> busOpener = Future::succeededFuture;
     private volatile boolean wantsBus;
     private final LinkedHashMap<NodeId, Contact> addressBook = new LinkedHashMap<>();
-    private final Gate gate;
-    private final Greeting greeting;
-    private final Routing routing;
-    private final OwnPeer own;
+    private final PeerAccessGate gate;
+    private final HelloHandshake greeting;
+    private final NatTraversal routing;
+    private final LoopbackPeer own;
     private final StrangerLog strangerLog = new StrangerLog(System.nanoTime());
-    private final Strangers strangers;
+    private final UnauthenticatedConnections strangers;
     private @Nullable QuicServer server;
     private volatile List<Endpoint> told;
     private Endpoint bound;
@@ -167,7 +167,7 @@ public final class QuicEndpoint implements Peers {
             @Nullable ClusterSecret secret,
             String software,
             String protocol,
-            @Nullable Admission admission,
+            @Nullable PeerAuthorizer admission,
             LocalSecret local) {
         public Settings(
                 @Nullable Endpoint bind,
@@ -177,7 +177,7 @@ public final class QuicEndpoint implements Peers {
                 @Nullable ClusterSecret secret,
                 String software,
                 String protocol,
-                @Nullable Admission admission) {
+                @Nullable PeerAuthorizer admission) {
             this(bind, advertised, role, cluster, secret, software, protocol, admission, LocalSecret.ofUser());
         }
 
@@ -200,11 +200,11 @@ public final class QuicEndpoint implements Peers {
         this.timeout = timeout;
         this.maxTaken = maxTaken;
         this.loop = this.vertx.createEventLoopContext();
-        this.gate = new Gate(identity.nodeId(), settings);
-        this.greeting = new Greeting(this, settings, gate);
-        this.routing = new Routing(this, loop, settings, greeting);
-        this.own = new OwnPeer(this, greeting, acceptors, settings.cluster());
-        this.strangers = new Strangers(routing.underlay(), strangerLog);
+        this.gate = new PeerAccessGate(identity.nodeId(), settings);
+        this.greeting = new HelloHandshake(this, settings, gate);
+        this.routing = new NatTraversal(this, loop, settings, greeting);
+        this.own = new LoopbackPeer(this, greeting, acceptors, settings.cluster());
+        this.strangers = new UnauthenticatedConnections(routing.underlay(), strangerLog);
         this.told = settings.advertised();
         this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
     }
@@ -312,10 +312,10 @@ public final class QuicEndpoint implements Peers {
     }
 
     private Future<Void> start() {
-        KeyCertOptions keys = KeyCertOptions.wrap(new OwnKey(identity));
+        KeyCertOptions keys = KeyCertOptions.wrap(new HandshakeKey(identity));
         TrustOptions trust = TrustOptions.wrap(new SelfSignedTrustManager());
         var protocols = new ArrayList<>(Protocol.offer(settings.protocol()));
-        protocols.add(Greeting.VERSION_PROTOCOL);
+        protocols.add(HelloHandshake.VERSION_PROTOCOL);
         var clientConfig = new QuicClientConfig();
         int payloadBytes = payloadBytes();
         tune(clientConfig.getTransportConfig(), payloadBytes);
@@ -464,14 +464,14 @@ public final class QuicEndpoint implements Peers {
     }
 
     @Override
-    public Future<Registered> awaitRelay(Endpoint relay) {
+    public Future<RelayRegistration> awaitRelay(Endpoint relay) {
         return onLoop(() -> routing.relays().await(relay));
     }
 
     /** Begins to relay for others, on this socket and on the TCP port with the same number. Without that port UDP still works. */
     public Future<Void> serveRelay(RelayPolicy policy) {
         return onLoop(() -> {
-            acceptors.add(StreamKind.RELAY, new Acceptors.Acceptor(loop, null, routing.serve(policy)::accept));
+            acceptors.add(StreamKind.RELAY, new StreamAcceptors.Acceptor(loop, null, routing.serve(policy)::accept));
             return routing.tunnels().listen().recover(failure -> {
                 LOG.warn(
                         "TCP {} cannot be used: {}. Machines without UDP cannot use this relay; choose another --port.",
@@ -487,11 +487,11 @@ public final class QuicEndpoint implements Peers {
         return onLoop(() -> new NetworkCheck(routing, relay).run());
     }
 
-    Routing routing() {
+    NatTraversal routing() {
         return routing;
     }
 
-    Strangers strangers() {
+    UnauthenticatedConnections strangers() {
         return strangers;
     }
 
@@ -531,13 +531,13 @@ public final class QuicEndpoint implements Peers {
      * waking a thread takes longer than a datagram on loopback. For those through whom each token goes; they must leave the loop soon.
      */
     public Deployable beside(Deployable verticle) {
-        return new Beside(vertx, loop.nettyEventLoop(), verticle);
+        return new PinnedVerticle(vertx, loop.nettyEventLoop(), verticle);
     }
 
     /** The opposite of {@link #beside}, for a verticle whose bursts of work must delay no heartbeat and no token. */
     public Deployable apart(Deployable verticle) {
         var next = vertx.nettyEventLoopGroup().next();
-        return new Beside(
+        return new PinnedVerticle(
                 vertx,
                 next.equals(loop.nettyEventLoop()) ? vertx.nettyEventLoopGroup().next() : next,
                 verticle);
@@ -545,16 +545,16 @@ public final class QuicEndpoint implements Peers {
 
     @Override
     public void onStream(StreamKind kind, Consumer<FrameStream> handler) {
-        accept(kind, new Acceptors.Acceptor(vertx.getOrCreateContext(), null, handler));
+        accept(kind, new StreamAcceptors.Acceptor(vertx.getOrCreateContext(), null, handler));
     }
 
     @Override
     public void onStream(StreamKind kind, Predicate<Frame> first, Consumer<FrameStream> handler) {
-        accept(kind, new Acceptors.Acceptor(vertx.getOrCreateContext(), first, handler));
+        accept(kind, new StreamAcceptors.Acceptor(vertx.getOrCreateContext(), first, handler));
     }
 
     /** At once, since a task on the loop could run after a stream that the peer opens once the caller has returned. */
-    private void accept(StreamKind kind, Acceptors.Acceptor acceptor) {
+    private void accept(StreamKind kind, StreamAcceptors.Acceptor acceptor) {
         acceptors.add(kind, acceptor);
         whenUndeployed(() -> acceptors.remove(kind, acceptor));
     }
@@ -650,10 +650,10 @@ public final class QuicEndpoint implements Peers {
                 try {
                     if (peer.right() != Right.GUEST
                             && peer.said().introduction().membership().hasRemaining()) {
-                        peer.admit(gate.judge(peer.id(), peer.said(), Greeting.remote(peer.connection()), false));
+                        peer.admit(gate.judge(peer.id(), peer.said(), HelloHandshake.remote(peer.connection()), false));
                     }
                 } catch (PeerRefusedException refused) {
-                    peer.admit(Gate.GUEST);
+                    peer.admit(PeerAccessGate.GUEST);
                     closed(peer);
                 }
             }
@@ -719,7 +719,7 @@ public final class QuicEndpoint implements Peers {
     // ------------------------------------------------------------------------------------ streams that come
 
     private void accept(QuicConnection connection) {
-        NodeId id = Greeting.peerId(connection);
+        NodeId id = HelloHandshake.peerId(connection);
         Link link = routing.linkOf(connection);
         if (id == null || link != null && !link.claim()) {
             connection.close();
@@ -811,7 +811,7 @@ public final class QuicEndpoint implements Peers {
             return;
         }
         stream.pause();
-        Acceptors.Acceptor acceptor = acceptors.sole(kind);
+        StreamAcceptors.Acceptor acceptor = acceptors.sole(kind);
         var frames = new QuicFrames(peer, kind, stream, acceptor == null ? loop : acceptor.owner());
         if (isStranger) {
             frames.limit(MAX_GUEST_FRAME_BYTES);
@@ -855,7 +855,7 @@ public final class QuicEndpoint implements Peers {
     }
 
     private void replaceIfDead(QuicPeer earlier, QuicPeer later) {
-        Future<?> verdict = new StaleCheck(loop, earlier, later)
+        Future<?> verdict = new StaleConnectionCheck(loop, earlier, later)
                 .isDead()
                 .map(isDead -> {
                     if (isDead) {
@@ -867,7 +867,7 @@ public final class QuicEndpoint implements Peers {
                     }
                     return isDead;
                 })
-                .timeout(StaleCheck.LONGEST_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+                .timeout(StaleConnectionCheck.LONGEST_WAIT_MILLIS, TimeUnit.MILLISECONDS);
         doubted.put(earlier, verdict);
         verdict.onComplete(_ -> doubted.remove(earlier, verdict));
     }

@@ -29,7 +29,7 @@ import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 
@@ -45,11 +45,11 @@ final class QuicFrames implements FrameStream {
 
     private final Context loop;
     private final FrameDecoder decoder;
-    private final ReadingInPlace reading = new ReadingInPlace(this::place);
+    private final ZeroCopyReads reading = new ZeroCopyReads(this::place);
     private volatile @Nullable Consumer<Frame> frames;
     private volatile ContextInternal owner;
     /** Not null while the first frame is awaited, to choose the stream's owner. On the stream's event loop. */
-    private @Nullable Acceptors candidates;
+    private @Nullable StreamAcceptors candidates;
 
     private @Nullable Runnable end;
     private @Nullable Runnable close;
@@ -57,9 +57,9 @@ final class QuicFrames implements FrameStream {
     private volatile boolean closed;
     private volatile boolean lends;
     /** Of the frame that is being read; on the stream's event loop. */
-    private @Nullable Lease filling;
+    private @Nullable PooledBuffer filling;
     /** Of the frame that is being handled; on the owner's context. */
-    private @Nullable Lease handled;
+    private @Nullable PooledBuffer handled;
 
     /** Called on the stream's own event loop, with the stream paused. */
     QuicFrames(QuicPeer peer, StreamKind kind, QuicStream stream, Context owner) {
@@ -84,14 +84,14 @@ final class QuicFrames implements FrameStream {
     }
 
     /** Hands the stream to the acceptor that wants its first frame. */
-    void offerTo(Acceptors acceptors) {
+    void offerTo(StreamAcceptors acceptors) {
         candidates = acceptors;
         onFrame(_ -> {});
     }
 
-    private void choose(Acceptors acceptors, Frame first) {
+    private void choose(StreamAcceptors acceptors, Frame first) {
         candidates = null;
-        if (acceptors.choose(kind, first) instanceof Acceptors.Acceptor chosen) {
+        if (acceptors.choose(kind, first) instanceof StreamAcceptors.Acceptor chosen) {
             owner = (ContextInternal) chosen.owner();
             onOwner(() -> chosen.handler().accept(this));
         } else {
@@ -135,7 +135,7 @@ final class QuicFrames implements FrameStream {
     }
 
     @Override
-    public @Nullable Lease lease() {
+    public @Nullable PooledBuffer lease() {
         return handled;
     }
 
@@ -234,7 +234,7 @@ final class QuicFrames implements FrameStream {
         if (!lends) {
             return ByteBuffer.allocate(size);
         }
-        Lease lease = Lease.of(size);
+        PooledBuffer lease = PooledBuffer.of(size);
         filling = lease;
         return lease.bytes();
     }
@@ -279,12 +279,12 @@ final class QuicFrames implements FrameStream {
         if (candidates != null) {
             choose(candidates, frame);
         }
-        Lease lease = filling;
+        PooledBuffer lease = filling;
         filling = null;
         onOwner(() -> handle(frame, lease));
     }
 
-    private void handle(Frame frame, @Nullable Lease lease) {
+    private void handle(Frame frame, @Nullable PooledBuffer lease) {
         Consumer<Frame> handler = frames;
         try {
             if (!closed && handler != null) {
@@ -309,7 +309,7 @@ final class QuicFrames implements FrameStream {
 
     /** The frame that was being read will not come. On the stream's event loop. */
     private void letGo() {
-        Lease lease = filling;
+        PooledBuffer lease = filling;
         filling = null;
         if (lease != null) {
             lease.release();

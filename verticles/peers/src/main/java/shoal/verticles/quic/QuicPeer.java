@@ -28,7 +28,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Traffic;
+import shoal.verticles.peer.TrafficCounters;
 
 /** A QUIC connection whose hello is done. */
 final class QuicPeer implements PeerConnection {
@@ -44,7 +44,7 @@ final class QuicPeer implements PeerConnection {
     private final boolean guest;
     private final @Nullable Link link;
     private final boolean tunnelled;
-    private volatile Gate.Pass pass;
+    private volatile PeerAccessGate.Pass pass;
     private volatile boolean open = true;
     private volatile Frame.@Nullable Welcome welcome;
     private final AtomicInteger openStreams = new AtomicInteger();
@@ -65,7 +65,7 @@ final class QuicPeer implements PeerConnection {
             QuicConnection connection,
             NodeId id,
             Said said,
-            Gate.Pass pass,
+            PeerAccessGate.Pass pass,
             Endpoint remote,
             boolean outgoing,
             boolean guest) {
@@ -74,11 +74,11 @@ final class QuicPeer implements PeerConnection {
         this.id = id;
         this.said = said;
         this.pass = pass;
-        this.protocol = Greeting.protocol(connection);
-        InetSocketAddress seen = Ip.literal(Greeting.remote(connection));
+        this.protocol = HelloHandshake.protocol(connection);
+        InetSocketAddress seen = Ip.literal(HelloHandshake.remote(connection));
         this.link = endpoint.routing().linkOf(connection);
         this.tunnelled = link == null && seen != null && Ip.isAlias(seen);
-        this.remote = tunnelled ? Greeting.remote(connection) : remote;
+        this.remote = tunnelled ? HelloHandshake.remote(connection) : remote;
         this.outgoing = outgoing;
         this.guest = guest;
     }
@@ -126,7 +126,7 @@ final class QuicPeer implements PeerConnection {
         return said;
     }
 
-    void admit(Gate.Pass now) {
+    void admit(PeerAccessGate.Pass now) {
         pass = now;
     }
 
@@ -169,8 +169,8 @@ final class QuicPeer implements PeerConnection {
     }
 
     @Override
-    public Traffic traffic() {
-        return link == null ? Traffic.NONE : link.traffic();
+    public TrafficCounters traffic() {
+        return link == null ? TrafficCounters.NONE : link.traffic();
     }
 
     /** Null for plain QUIC. */
@@ -262,7 +262,7 @@ final class QuicPeer implements PeerConnection {
 
     @Override
     public Future<Frame> ask(StreamKind kind, Frame question, Duration timeout) {
-        return Question.ask((VertxInternal) endpoint.vertx(), this, kind, question, timeout);
+        return RequestReply.ask((VertxInternal) endpoint.vertx(), this, kind, question, timeout);
     }
 
     @Override

@@ -19,7 +19,7 @@ import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 
 /**
@@ -31,7 +31,7 @@ final class RelayServer implements RelayAccess {
     private static final Route.Relayed OWN = new Route.Relayed(0, false);
     private static final int MAX_OF_A_MACHINE = 8;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final Underlay underlay;
     private final RelayPolicy policy;
     private final RelayBudget budget;
@@ -42,10 +42,10 @@ final class RelayServer implements RelayAccess {
     private final Map<Mark, List<Entry>> marks = new HashMap<>();
 
     private static final class Entry {
-        final long ticket = Seal.RANDOM.nextLong();
+        final long ticket = DatagramMac.RANDOM.nextLong();
         final NodeId id;
         final Mark mark;
-        final Seal seal;
+        final DatagramMac seal;
         final RelayBudget.Account account;
 
         @Nullable InetSocketAddress address;
@@ -58,16 +58,16 @@ final class RelayServer implements RelayAccess {
         Entry(NodeId id, Mark mark, Hash256 key, RelayBudget.Account account) {
             this.id = id;
             this.mark = mark;
-            this.seal = new Seal(key);
+            this.seal = new DatagramMac(key);
             this.account = account;
         }
     }
 
-    RelayServer(Routing routing, RelayPolicy policy) {
+    RelayServer(NatTraversal routing, RelayPolicy policy) {
         this.routing = routing;
         this.underlay = routing.underlay();
         this.policy = policy;
-        budget = new RelayBudget(policy.limits(), MachineDriver.nowNanos());
+        budget = new RelayBudget(policy.limits(), StateMachineDriver.nowNanos());
         checks = new OutsideCheck(routing);
     }
 
@@ -99,8 +99,8 @@ final class RelayServer implements RelayAccess {
             stream.refuse(ErrorCode.BUSY, "it is full. Name another relay, or raise its relay.machines.");
             return;
         }
-        Hash256 key = Seal.newKey();
-        var entry = new Entry(id, Mark.of(id, salt), key, budget.accountOf(id, MachineDriver.nowNanos()));
+        Hash256 key = DatagramMac.newKey();
+        var entry = new Entry(id, Mark.of(id, salt), key, budget.accountOf(id, StateMachineDriver.nowNanos()));
         tickets.put(entry.ticket, entry);
         var peer = (QuicPeer) stream.peer();
         boolean isStranger = peer.right() == Right.GUEST;
@@ -138,11 +138,11 @@ final class RelayServer implements RelayAccess {
             same.add(entry);
         } else if (!sender.equals(entry.candidate)) {
             entry.candidate = sender;
-            entry.cookie = Seal.RANDOM.nextLong();
+            entry.cookie = DatagramMac.RANDOM.nextLong();
         }
         InetSocketAddress observed = underlay.origin(sender);
         byte[] host = observed.getAddress().getAddress();
-        boolean spent = budget.isSpent(entry.account, MachineDriver.nowNanos());
+        boolean spent = budget.isSpent(entry.account, StateMachineDriver.nowNanos());
         ByteBuf answer = Datagram.allocate(Datagram.BIND_BYTES)
                 .writeByte(Datagram.BOUND)
                 .writeLong(entry.ticket)
@@ -165,7 +165,7 @@ final class RelayServer implements RelayAccess {
             routing.links().received(bytes, OWN, from.mark);
             return;
         }
-        if (!budget.take(from.account, bytes.readableBytes(), MachineDriver.nowNanos())) {
+        if (!budget.take(from.account, bytes.readableBytes(), StateMachineDriver.nowNanos())) {
             return;
         }
         Entry to = find(mark);

@@ -18,7 +18,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Registered;
+import shoal.verticles.peer.RelayRegistration;
 
 /** One registration at a relay: a guest connection, its RELAY stream, and the ticket. On the endpoint's event loop. */
 final class RelaySession implements RelayAccess {
@@ -26,7 +26,7 @@ final class RelaySession implements RelayAccess {
     private static final long FIRST_BIND_MILLIS = 250;
     private static final int FIRST_BINDS = 20;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final Endpoint name;
     private final Route.Relayed route;
     private final QuicPeer peer;
@@ -34,7 +34,7 @@ final class RelaySession implements RelayAccess {
     private final Promise<RelaySession> bound = Promise.promise();
     private final Promise<Void> closed = Promise.promise();
     private Consumer<Boolean> onBound = _ -> {};
-    private @Nullable Seal seal;
+    private @Nullable DatagramMac seal;
     private long ticket;
     private long counter;
     private long answered;
@@ -42,7 +42,7 @@ final class RelaySession implements RelayAccess {
     private Endpoint observed;
     private boolean spent;
 
-    RelaySession(Routing routing, Endpoint name, Route.Relayed route, QuicPeer peer, InetSocketAddress address) {
+    RelaySession(NatTraversal routing, Endpoint name, Route.Relayed route, QuicPeer peer, InetSocketAddress address) {
         this.routing = routing;
         this.name = name;
         this.route = route;
@@ -85,7 +85,7 @@ final class RelaySession implements RelayAccess {
                 && seal == null
                 && routing.relays().hold(given, this)) {
             ticket = given;
-            seal = new Seal(key);
+            seal = new DatagramMac(key);
             bind();
         } else if (frame instanceof Frame.Refused(ErrorCode code, String message)) {
             fail(code, ": " + message);
@@ -155,8 +155,8 @@ final class RelaySession implements RelayAccess {
         }
     }
 
-    Registered status() {
-        return new Registered(name, peer.id(), observed, route.tcp());
+    RelayRegistration status() {
+        return new RelayRegistration(name, peer.id(), observed, route.tcp());
     }
 
     @Override

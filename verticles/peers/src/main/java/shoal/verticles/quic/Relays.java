@@ -15,10 +15,10 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.relay.RelayUpkeep;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Reach;
-import shoal.verticles.peer.Registered;
+import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.RelayRegistration;
 
 /** The relays that this process was told to use, with a {@link RelayUpkeep} for each. On the endpoint's event loop. */
 final class Relays {
@@ -27,13 +27,13 @@ final class Relays {
     /** A registration that was replaced still takes the datagrams that are on their way. */
     private static final long OVERLAP_MILLIS = 1000;
 
-    private final Routing routing;
+    private final NatTraversal routing;
     private final Dialler dialler;
     private final Map<Endpoint, Named> named = new LinkedHashMap<>();
     private final Map<Long, RelaySession> tickets = new HashMap<>();
     private int numbers;
 
-    Relays(Routing routing, Dialler dialler) {
+    Relays(NatTraversal routing, Dialler dialler) {
         this.routing = routing;
         this.dialler = dialler;
     }
@@ -51,7 +51,7 @@ final class Relays {
         routing.relaysChanged();
     }
 
-    Future<Registered> await(Endpoint relay) {
+    Future<RelayRegistration> await(Endpoint relay) {
         Named known = named.get(relay);
         if (known == null) {
             return Future.failedFuture(new IllegalArgumentException(relay + " is not among the relays in use"));
@@ -101,8 +101,8 @@ final class Relays {
     private final class Named {
         private final Endpoint name;
         private final int number = ++numbers;
-        private final MachineDriver<RelayUpkeep.Input, RelayUpkeep.Effect> driver;
-        private Promise<Registered> outcome = Promise.promise();
+        private final StateMachineDriver<RelayUpkeep.Input, RelayUpkeep.Effect> driver;
+        private Promise<RelayRegistration> outcome = Promise.promise();
         private @Nullable RelaySession session;
         private @Nullable RelaySession offered;
         private @Nullable Throwable failure;
@@ -112,7 +112,7 @@ final class Relays {
 
         Named(Endpoint name) {
             this.name = name;
-            driver = new MachineDriver<>(routing.vertx(), upkeep, new RelayUpkeep.Input.Tick(), this::carryOut);
+            driver = new StateMachineDriver<>(routing.vertx(), upkeep, new RelayUpkeep.Input.Tick(), this::carryOut);
         }
 
         void want() {
@@ -196,8 +196,8 @@ final class Relays {
             Endpoint seenAt = made.status().observed();
             upkeep.setLocal(!made.route().tcp()
                     && routing.ownAddresses().contains(seenAt)
-                    && !Reach.isLoopback(seenAt)
-                    && !Reach.isPublic(seenAt));
+                    && !AddressScopes.isLoopback(seenAt)
+                    && !AddressScopes.isPublic(seenAt));
             warned = false;
             if (before != null) {
                 routing.after(OVERLAP_MILLIS, before::close);

@@ -17,16 +17,16 @@ final class RetryTokens implements QuicTokenHandler {
     /** A dialler gives up sooner. */
     static final Duration LIFETIME = Duration.ofSeconds(10);
 
-    private static final int ID_AT = Seal.SIZE_BYTES + Long.BYTES;
+    private static final int ID_AT = DatagramMac.SIZE_BYTES + Long.BYTES;
     private static final int LONGEST_ID_BYTES = 20;
     private static final int INVALID = -1;
 
-    private final Seal seal = new Seal(Seal.newKey());
+    private final DatagramMac seal = new DatagramMac(DatagramMac.newKey());
     private final Predicate<InetSocketAddress> isProven;
     private final LongSupplier nanos;
 
     /** Added to the clock, which would tell how long the machine has run. */
-    private final long offset = Seal.RANDOM.nextLong();
+    private final long offset = DatagramMac.RANDOM.nextLong();
 
     /** @param isProven whether something else has proven an address, so that the round trip is saved */
     RetryTokens(Predicate<InetSocketAddress> isProven, LongSupplier nanos) {
@@ -43,7 +43,7 @@ final class RetryTokens implements QuicTokenHandler {
                 .writeLong(nanos.getAsLong() + offset)
                 .writeBytes(id, id.readerIndex(), id.readableBytes());
         ByteBuf sealed = seal.append(covered(content, address));
-        out.writeBytes(sealed, sealed.writerIndex() - Seal.SIZE_BYTES, Seal.SIZE_BYTES)
+        out.writeBytes(sealed, sealed.writerIndex() - DatagramMac.SIZE_BYTES, DatagramMac.SIZE_BYTES)
                 .writeBytes(content);
         return true;
     }
@@ -55,10 +55,10 @@ final class RetryTokens implements QuicTokenHandler {
         if (size < ID_AT || size > maxTokenLength()) {
             return INVALID;
         }
-        ByteBuf content = token.slice(token.readerIndex() + Seal.SIZE_BYTES, size - Seal.SIZE_BYTES);
+        ByteBuf content = token.slice(token.readerIndex() + DatagramMac.SIZE_BYTES, size - DatagramMac.SIZE_BYTES);
         ByteBuf message = covered(content, address);
         int sealedBytes = message.readableBytes();
-        message.writeBytes(token, token.readerIndex(), Seal.SIZE_BYTES);
+        message.writeBytes(token, token.readerIndex(), DatagramMac.SIZE_BYTES);
         long age = nanos.getAsLong() + offset - content.getLong(0);
         return seal.holds(message, sealedBytes) && age <= LIFETIME.toNanos() ? ID_AT : INVALID;
     }

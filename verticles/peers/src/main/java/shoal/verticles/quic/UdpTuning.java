@@ -123,11 +123,11 @@ final class UdpTuning {
     static final class Server extends QuicServerImpl {
         private final int payloadBytes;
         private final SegmentedSending sending;
-        private final Sorter.Ids ids = new Sorter.Ids(Seal.RANDOM.nextLong());
+        private final PacketDemultiplexer.Ids ids = new PacketDemultiplexer.Ids(DatagramMac.RANDOM.nextLong());
         private final Client client;
         private final Underlay underlay;
         private final QuicServerConfig config;
-        private final Strangers strangers;
+        private final UnauthenticatedConnections strangers;
         private final Handler<QuicConnection> accept;
 
         Server(
@@ -136,7 +136,7 @@ final class UdpTuning {
                 ServerSSLOptions ssl,
                 Client client,
                 Underlay underlay,
-                Strangers strangers,
+                UnauthenticatedConnections strangers,
                 Handler<QuicConnection> accept) {
             super((VertxInternal) vertx, config, null, ssl);
             this.client = client;
@@ -215,7 +215,7 @@ final class UdpTuning {
             Future<ChannelHandler> dialling = client.codec(context, id, metrics);
             return super.channelHandler(context, id, metrics)
                     .compose(accepting -> dialling.map(codec ->
-                            tuned(sending, underlay, new Sorter(ids, accepting, strangers), accepting, codec)));
+                            tuned(sending, underlay, new PacketDemultiplexer(ids, accepting, strangers), accepting, codec)));
         }
     }
 
@@ -238,7 +238,7 @@ final class UdpTuning {
                 throws Exception {
             return super.codecBuilder(context, metrics).map(builder -> {
                 tune(builder, payloadBytes);
-                builder.localConnectionIdLength(Sorter.DIALLED_ID_BYTES);
+                builder.localConnectionIdLength(PacketDemultiplexer.DIALLED_ID_BYTES);
                 return builder;
             });
         }

@@ -21,13 +21,13 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.lan.WakeOnLan;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** A coordinator's list of the nodes that may be woken. It holds requests while {@link Waking} calls them. One event loop. */
 public final class Sleepers extends VerticleBase {
@@ -41,7 +41,7 @@ public final class Sleepers extends VerticleBase {
     /** The connection of a node that has just fallen asleep is still open; so long a silence on it counts as sleep. */
     private static final Duration SILENCE = Duration.ofSeconds(1);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final String cluster;
     private final Function<Frame.WakeOffer, Future<Boolean>> sendHere;
@@ -49,7 +49,7 @@ public final class Sleepers extends VerticleBase {
     private final List<Held> held = new ArrayList<>();
     private boolean wasSent;
     private final Waking waking = new Waking();
-    private MachineDriver<Waking.Input, Waking.Effect> driver;
+    private StateMachineDriver<Waking.Input, Waking.Effect> driver;
 
     /** Null until the swarm was ready here, so that a coordinator which only stands by wakes no node. */
     private @Nullable Set<NodeId> computed;
@@ -63,12 +63,12 @@ public final class Sleepers extends VerticleBase {
     private record Held(Promise<Boolean> over, Consumer<String> waits) {}
 
     /** @param bus the coordinator's view */
-    public Sleepers(Peers peers, CommandBus bus, String cluster) {
+    public Sleepers(PeerNetwork peers, CommandBus bus, String cluster) {
         this(peers, bus, cluster, sleeper -> peers.vertx().executeBlocking(() -> WakeOnLan.wake(sleeper)));
     }
 
     @SuppressWarnings("NullAway.Init") // the driver needs the verticle's context
-    Sleepers(Peers peers, CommandBus bus, String cluster, Function<Frame.WakeOffer, Future<Boolean>> sendHere) {
+    Sleepers(PeerNetwork peers, CommandBus bus, String cluster, Function<Frame.WakeOffer, Future<Boolean>> sendHere) {
         this.peers = peers;
         this.bus = bus;
         this.cluster = cluster;
@@ -77,22 +77,22 @@ public final class Sleepers extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        driver = new MachineDriver<>(vertx, waking, new Waking.Input.Tick(), this::carryOut);
-        bus.answerLocally(Addresses.NEED_NODES, wish -> need(wish.waits()));
+        driver = new StateMachineDriver<>(vertx, waking, new Waking.Input.Tick(), this::carryOut);
+        bus.answerLocally(BusAddresses.NEED_NODES, wish -> need(wish.waits()));
         peers.onPeer(peer -> askOffer(peer, OFFER_TIMEOUT));
-        bus.listen(Addresses.SWARM_READY, ready -> {
+        bus.listen(BusAddresses.SWARM_READY, ready -> {
             computed = ready.stages().stream().map(Local.StageOf::node).collect(Collectors.toSet());
             driver.feed(new Waking.Input.Ready());
             // A node may have connected before it could answer.
             peers.connected().onSuccess(all -> all.forEach(peer -> askOffer(peer, OFFER_TIMEOUT)));
         });
-        bus.listen(Addresses.WAITING, news -> {
+        bus.listen(BusAddresses.WAITING, news -> {
             if (news.reason().isEmpty() || !news.byWaking()) {
                 coordinatorsReason = news.reason();
             }
             poll();
         });
-        bus.listen(Addresses.MEMBERS_REMOVED, removed -> removed.machines().forEach(offers::remove));
+        bus.listen(BusAddresses.MEMBERS_REMOVED, removed -> removed.machines().forEach(offers::remove));
         return Future.succeededFuture();
     }
 
@@ -141,7 +141,7 @@ public final class Sleepers extends VerticleBase {
     }
 
     private Future<Local.SwarmState> state() {
-        return bus.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false));
+        return bus.ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(false));
     }
 
     private void probe() {
@@ -194,12 +194,12 @@ public final class Sleepers extends VerticleBase {
                 LOG.info("{}", reason);
                 ownReason = reason;
 
-                bus.tell(Addresses.WAITING, new Local.Waiting(reason, true));
+                bus.tell(BusAddresses.WAITING, new Local.Waiting(reason, true));
                 held.forEach(request -> request.waits().accept(reason));
             }
             case Waking.Effect.Over(boolean isReady) -> {
                 if (!ownReason.isEmpty()) {
-                    bus.tell(Addresses.WAITING, new Local.Waiting(isReady ? "" : coordinatorsReason, true));
+                    bus.tell(BusAddresses.WAITING, new Local.Waiting(isReady ? "" : coordinatorsReason, true));
                     if (!isReady) {
                         LOG.warn(
                                 !wasSent

@@ -10,14 +10,14 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.lan.WakeOnLan;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * This process's part in Wake-on-LAN. A node tells coordinators how it is woken, if its profile allows that. Every role sends magic
@@ -27,7 +27,7 @@ public final class WakeVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(WakeVerticle.class);
     private static final int MAX_PACKETS_A_SECOND = 32;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final String cluster;
 
@@ -36,7 +36,7 @@ public final class WakeVerticle extends VerticleBase {
     private long second;
     private int packetsThisSecond;
 
-    public WakeVerticle(Peers peers, CommandBus bus, Profile profile, Role role) {
+    public WakeVerticle(PeerNetwork peers, CommandBus bus, Profile profile, Role role) {
         this.peers = peers;
         this.bus = bus;
         this.cluster = profile.cluster().name();
@@ -67,7 +67,7 @@ public final class WakeVerticle extends VerticleBase {
                 answer(
                         stream,
                         Future.all(bus.coordinators().stream()
-                                        .map(each -> each.ask(Addresses.NEED_NODES, wish))
+                                        .map(each -> each.ask(BusAddresses.NEED_NODES, wish))
                                         .toList())
                                 .map(woken -> new Frame.WakeDone(woken.list().contains(true))));
             } else if (!stream.peer().isCoordinatorOf(cluster)) {
@@ -96,7 +96,7 @@ public final class WakeVerticle extends VerticleBase {
     }
 
     private Future<Boolean> send(Frame.WakeOffer sleeper) {
-        long now = TimeUnit.NANOSECONDS.toSeconds(MachineDriver.nowNanos());
+        long now = TimeUnit.NANOSECONDS.toSeconds(StateMachineDriver.nowNanos());
         packetsThisSecond = now == second ? packetsThisSecond + 1 : 1;
         second = now;
         return packetsThisSecond > MAX_PACKETS_A_SECOND

@@ -24,7 +24,7 @@ import shoal.codec.wire.ErrorCode;
 @ExtendWith(VertxExtension.class)
 @Timeout(30)
 final class CommandBusTest {
-    private static final Addresses.Ask<String, String> ADDRESS = new Addresses.Ask<>("local.test", true);
+    private static final BusAddresses.Ask<String, String> ADDRESS = new BusAddresses.Ask<>("local.test", true);
 
     private final Promise<String> heard = Promise.promise();
     private final Promise<String> answer = Promise.promise();

@@ -42,7 +42,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.disk.WriteFaults;
@@ -51,7 +51,7 @@ import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
 import shoal.verticles.order.RequestList;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
@@ -107,7 +107,7 @@ final class MembershipTest {
         return started;
     }
 
-    private QuicEndpoint open(Identity key, Admission admission) {
+    private QuicEndpoint open(Identity key, PeerAuthorizer admission) {
         return QuicEndpoint.open(
                         vertx,
                         key,
@@ -185,8 +185,8 @@ final class MembershipTest {
 
     @Test
     void onlyAnAdministratorListsAndCancelsRequests() throws IOException {
-        bus.answerLocally(Addresses.REQUESTS, _ -> Future.succeededFuture(RequestList.EMPTY));
-        bus.answerLocally(Addresses.CANCEL_REQUESTS, _ -> Future.succeededFuture(new Reply.Cancelled(0)));
+        bus.answerLocally(BusAddresses.REQUESTS, _ -> Future.succeededFuture(RequestList.EMPTY));
+        bus.answerLocally(BusAddresses.CANCEL_REQUESTS, _ -> Future.succeededFuture(new Reply.Cancelled(0)));
         Machine member = join("attic", Right.COMPUTE);
         for (Object order : List.of(new MemberOrder.Requests(), new MemberOrder.CancelRequests(null, "m", null))) {
             Frame frame = OrderCodec.frame(order);

@@ -68,7 +68,7 @@ public final class Crowd implements AutoCloseable {
                 config,
                 new ClientSSLOptions()
                         .setHostnameVerificationAlgorithm("")
-                        .setKeyCertOptions(KeyCertOptions.wrap(new OwnKey(Identity.create())))
+                        .setKeyCertOptions(KeyCertOptions.wrap(new HandshakeKey(Identity.create())))
                         .setTrustOptions(TrustOptions.wrap(new SelfSignedTrustManager()))
                         .setApplicationLayerProtocols(List.of(QuicEndpoint.PROTOCOL)));
         client.bind(SocketAddress.inetSocketAddress(0, from)).await();

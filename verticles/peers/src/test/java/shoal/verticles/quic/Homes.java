@@ -23,7 +23,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 
 /** Real endpoints on loopback, with firewalls that a test can open and shut. Each endpoint answers a DHT ping. */
@@ -69,7 +69,7 @@ final class Homes implements AutoCloseable {
             @Nullable String host,
             Role role,
             @Nullable ClusterSecret secret,
-            @Nullable Admission admission) {
+            @Nullable PeerAuthorizer admission) {
         QuicEndpoint endpoint = await(QuicEndpoint.open(
                 vertx,
                 identity,

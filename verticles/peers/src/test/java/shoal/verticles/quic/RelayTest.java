@@ -53,11 +53,11 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Registered;
+import shoal.verticles.peer.RelayRegistration;
 
 /** Relays, links and tunnels between real endpoints. */
 class RelayTest {
@@ -142,7 +142,7 @@ class RelayTest {
     @Test
     void aSwarmOfMembersRefusesAStrangerThatComesThroughItsOwnRelay() {
         QuicEndpoint relay = homes.relay();
-        QuicEndpoint member = homes.open(Identity.create(), "127.0.0.1", Role.NODE, null, new Admission() {
+        QuicEndpoint member = homes.open(Identity.create(), "127.0.0.1", Role.NODE, null, new PeerAuthorizer() {
             @Override
             public ByteBuffer membership() {
                 return ByteBuffer.allocate(0);
@@ -204,7 +204,7 @@ class RelayTest {
         refused(ErrorCode.NOT_ALLOWED, "relay.open", stranger.awaitRelay(closed.bound()));
         refused(ErrorCode.UNSUPPORTED, "is no relay", stranger.awaitRelay(plain.bound()));
         assertEquals(
-                new Registered(open.bound(), open.nodeId(), stranger.bound(), false),
+                new RelayRegistration(open.bound(), open.nodeId(), stranger.bound(), false),
                 await(stranger.awaitRelay(open.bound())));
         assertEquals(
                 stranger.nodeId(), await(stranger.awaitRelay(stranger.bound())).id());

@@ -16,7 +16,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.ProfileReader;
@@ -72,22 +72,22 @@ class WakeVerticleTest {
                 StreamKind.WAKE, stream -> stream.onFrame(_ -> stream.send(new Frame.WakeOffer(2, 0xc0000200, 24))));
         try (var log = new CapturedLog()) {
             vertx.deployVerticle(_ -> {
-                        bus.answerLocally(Addresses.SWARM_STATE, _ -> Future.failedFuture("it looks whom to wake"));
+                        bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.failedFuture("it looks whom to wake"));
                         return vertx.deployVerticle(
                                         new Sleepers(coordinator, bus, "c", _ -> Future.succeededFuture(false)))
                                 .compose(_ -> coordinator.connect(node.contact()));
                     })
                     .await();
-            bus.tell(Addresses.SWARM_READY, new Local.SwarmReady("m", List.of(), List.of()));
+            bus.tell(BusAddresses.SWARM_READY, new Local.SwarmReady("m", List.of(), List.of()));
             log.awaitLine("node .* may sleep; .*");
         }
         node.close().await();
         assertThrows(
                 CommandBus.LocalFailure.class,
-                () -> bus.ask(Addresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
+                () -> bus.ask(BusAddresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
                         .await());
-        bus.tell(Addresses.MEMBERS_REMOVED, new Local.MembersRemoved(List.of(node.nodeId())));
-        assertFalse(bus.ask(Addresses.NEED_NODES, new Local.NeedNodes(_ -> {})).await());
+        bus.tell(BusAddresses.MEMBERS_REMOVED, new Local.MembersRemoved(List.of(node.nodeId())));
+        assertFalse(bus.ask(BusAddresses.NEED_NODES, new Local.NeedNodes(_ -> {})).await());
     }
 
     private QuicEndpoint open(Role role) {

@@ -16,20 +16,20 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** Answers coordinators' questions about audits: it recomputes by itself, and hands the rest to the stage or the coordinator. */
 public final class AuditVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(AuditVerticle.class);
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
@@ -40,7 +40,7 @@ public final class AuditVerticle extends VerticleBase {
     /** @param aroundKernels lets a test stand between the auditor and its kernels */
     @SuppressWarnings("NullAway.Init") // the auditor needs the verticle's Vertx
     public AuditVerticle(
-            Peers endpoint, CommandBus bus, Profile profile, ShardStore store, UnaryOperator<Kernels> aroundKernels) {
+            PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store, UnaryOperator<Kernels> aroundKernels) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -52,8 +52,8 @@ public final class AuditVerticle extends VerticleBase {
     public Future<?> start() {
         auditor = new Auditor(vertx, bus, profile, store, endpoint.identity(), aroundKernels);
         endpoint.onStream(StreamKind.AUDIT, this::serve);
-        bus.listen(Addresses.FILE_DAMAGED, _ -> auditor.close()); // The next audit opens its layers anew.
-        bus.answerLocally(Addresses.RECOMPUTE, wish -> auditor.recompute(wish, true));
+        bus.listen(BusAddresses.FILE_DAMAGED, _ -> auditor.close()); // The next audit opens its layers anew.
+        bus.answerLocally(BusAddresses.RECOMPUTE, wish -> auditor.recompute(wish, true));
         return Future.succeededFuture();
     }
 
@@ -82,7 +82,7 @@ public final class AuditVerticle extends VerticleBase {
                     AuditMessage.StopTranscribing _,
                     AuditMessage.AskClaim _,
                     AuditMessage.AskRows _ ->
-                bus.ask(Addresses.TRANSCRIPT, new Local.AskTranscripts(from.id(), question));
+                bus.ask(BusAddresses.TRANSCRIPT, new Local.AskTranscripts(from.id(), question));
             case AuditMessage.Recompute wish -> {
                 requireCoordinator(from);
                 boolean mayFetch =
@@ -119,6 +119,6 @@ public final class AuditVerticle extends VerticleBase {
         if (!verdicts.isEmpty()) {
             logged = Set.copyOf(verdicts);
         }
-        bus.tell(Addresses.VERDICTS, new Local.VerdictsHeard(judge, verdicts));
+        bus.tell(BusAddresses.VERDICTS, new Local.VerdictsHeard(judge, verdicts));
     }
 }

@@ -31,9 +31,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.member.Signer;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.Overlays;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Fetches;
+import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.store.ShardStore;
@@ -92,7 +92,7 @@ final class Auditor {
         }
         return thread.executeBlocking(() -> open.containsKey(setup), false)
                 .compose(isOpen -> isOpen ? Future.<@Nullable Path>succeededFuture() : fetch(wish, mayFetch))
-                .compose(file -> Fetches.whole(bus, file == null ? Overlays.NONE : wish.overlays())
+                .compose(file -> AuxiliaryFileFetch.whole(bus, file == null ? Overlays.NONE : wish.overlays())
                         .compose(overlays ->
                                 thread.executeBlocking(() -> compute(wish, layers(wish, file, overlays)), false)));
     }
@@ -106,7 +106,7 @@ final class Auditor {
                         false)
                 .compose(isHere -> isHere || mayFetch
                         ? bus.ask(
-                                Addresses.FETCH,
+                                BusAddresses.FETCH,
                                 new Local.FetchFile(
                                         wish.weights(),
                                         Metainfo.checkName(wish.fileName()),

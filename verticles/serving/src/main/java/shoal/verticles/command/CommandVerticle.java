@@ -25,13 +25,13 @@ import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.RoundTrips;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.RoundTripProbe;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.store.StoredLayers;
@@ -40,7 +40,7 @@ import shoal.verticles.store.StoredLayers;
 public final class CommandVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(CommandVerticle.class);
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Role role;
@@ -68,7 +68,7 @@ public final class CommandVerticle extends VerticleBase {
 
     /** @param offer completes later while the kernels are replaced, and commands wait for so long */
     public CommandVerticle(
-            Peers endpoint,
+            PeerNetwork endpoint,
             CommandBus bus,
             Profile profile,
             Role role,
@@ -129,22 +129,22 @@ public final class CommandVerticle extends VerticleBase {
                         0,
                         ManagementFactory.getRuntimeMXBean().getUptime() / 1000));
             case Command.PingPeers(var peers) ->
-                RoundTrips.measure(endpoint, peers)
+                RoundTripProbe.measure(endpoint, peers)
                         .map(trips -> new Result.RoundTrips(trips.entrySet().stream()
                                 .map(trip -> new Result.RoundTrip(
                                         trip.getKey(), TimeUnit.NANOSECONDS.toMicros(trip.getValue())))
                                 .toList()));
-            case Command.Trace trace -> bus.ask(Addresses.TRACE, trace);
+            case Command.Trace trace -> bus.ask(BusAddresses.TRACE, trace);
             case Command.LoadShard load -> {
-                bus.tell(Addresses.LOADING, load);
-                yield bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
+                bus.tell(BusAddresses.LOADING, load);
+                yield bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
             }
-            case Command.UnloadShard unload -> bus.ask(Addresses.UNLOAD_SHARD, unload);
+            case Command.UnloadShard unload -> bus.ask(BusAddresses.UNLOAD_SHARD, unload);
             case Command.ExecuteTask task ->
-                bus.ask(Addresses.EXECUTE_TASK, new Local.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
-            case Command.StandBy stand -> bus.ask(Addresses.STAND_BY, stand);
-            case Command.ShareExperts order -> bus.ask(Addresses.SHARE_EXPERTS, order);
-            case Command.Generate generate -> bus.ask(Addresses.GENERATE, generate);
+                bus.ask(BusAddresses.EXECUTE_TASK, new Local.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
+            case Command.StandBy stand -> bus.ask(BusAddresses.STAND_BY, stand);
+            case Command.ShareExperts order -> bus.ask(BusAddresses.SHARE_EXPERTS, order);
+            case Command.Generate generate -> bus.ask(BusAddresses.GENERATE, generate);
             case Command.ShardLoaded _, Command.ShardProgress _, Command.ShardDamaged _, Command.NodeReady _ ->
                 Future.failedFuture(
                         new IllegalArgumentException(command.name() + " is told to all, not asked of one."));
@@ -179,7 +179,7 @@ public final class CommandVerticle extends VerticleBase {
     private Future<List<Local.LoadedShard>> loaded() {
         return role != Role.NODE
                 ? Future.succeededFuture(List.of())
-                : bus.ask(Addresses.LOADED, new Local.AskLoaded()).map(Local.Loaded::shards);
+                : bus.ask(BusAddresses.LOADED, new Local.AskLoaded()).map(Local.Loaded::shards);
     }
 
     private Result capabilities(Offer machine, List<Local.LoadedShard> loaded, List<Result.Link> links) {

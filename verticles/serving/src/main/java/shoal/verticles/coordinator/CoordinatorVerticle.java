@@ -30,35 +30,35 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Provenance;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
-import shoal.verticles.coordinator.groups.GroupOrders;
-import shoal.verticles.coordinator.groups.GroupStates;
-import shoal.verticles.coordinator.images.Images;
+import shoal.verticles.coordinator.groups.TensorParallelAssignments;
+import shoal.verticles.coordinator.groups.TensorParallelStatus;
+import shoal.verticles.coordinator.images.ImageInputPipeline;
 import shoal.verticles.coordinator.images.ProjectorFinder;
-import shoal.verticles.coordinator.model.CacheChoice;
+import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.model.DraftModel;
 import shoal.verticles.coordinator.model.DraftThread;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFinder;
 import shoal.verticles.coordinator.model.ModelOrigin;
-import shoal.verticles.coordinator.model.SiblingFinder;
-import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.model.DraftModelFinder;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.StageStreams;
-import shoal.verticles.coordinator.placement.Readers;
+import shoal.verticles.coordinator.placement.PrefillNodeFinder;
 import shoal.verticles.coordinator.requests.EngineDriver;
-import shoal.verticles.coordinator.requests.RawRequests;
-import shoal.verticles.coordinator.requests.Requests;
+import shoal.verticles.coordinator.requests.PlainPromptHandler;
+import shoal.verticles.coordinator.requests.RequestPreprocessor;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.coordinator.status.PipelineProof;
-import shoal.verticles.coordinator.status.Reports;
+import shoal.verticles.coordinator.status.StatusReporter;
 import shoal.verticles.coordinator.status.SwarmStatus;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.trace.Tracer;
 
 /**
@@ -74,7 +74,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private static final int REVIEW_SECONDS_AT_REST = 10;
 
     private final Environment environment;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ModelPreset preset;
@@ -83,23 +83,23 @@ public final class CoordinatorVerticle extends VerticleBase {
     private ModelOrigin origin;
     private Supplier<List<Frame.FileEntry>> generators;
     private BooleanSupplier hasOlderMembers;
-    private CacheReviews cache;
+    private KvCacheTypeUpdater cache;
     private ResidencyEffect.Start task;
     private Consumer<Runner> listener;
-    private GroupOrders orders = new GroupOrders();
+    private TensorParallelAssignments orders = new TensorParallelAssignments();
     private StageStreams stages;
     private CoordinatorDriver driver;
     private ModelFinder finder;
     private ProjectorFinder projectors;
-    private ReconcilerDriver upkeep;
+    private PlacementDriver upkeep;
     private EngineDriver engine;
     private JournalStreams journal;
-    private LoadReporter loading;
+    private ModelStateReporter loading;
     private Future<?> meeting;
     private long restSeconds;
     private boolean warmsUp;
     private boolean stopped;
-    private @Nullable Future<Model> search;
+    private @Nullable Future<ServedModel> search;
 
     private String waitingReason = "";
     private int toldContext = Integer.MAX_VALUE;
@@ -107,13 +107,13 @@ public final class CoordinatorVerticle extends VerticleBase {
 
     @SuppressWarnings("NullAway.Init") // all runs on the verticle's event loop, which is known when it starts
     public CoordinatorVerticle(
-            Environment environment, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
+            Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset) {
         this.environment = environment;
         this.preset = preset;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
-        drafts = new DraftThread(bytes -> bus.tell(Addresses.DRAFT_BYTES, bytes));
+        drafts = new DraftThread(bytes -> bus.tell(BusAddresses.DRAFT_BYTES, bytes));
     }
 
     /** Call it before the verticle is deployed. */
@@ -126,7 +126,7 @@ public final class CoordinatorVerticle extends VerticleBase {
      * Call it before the verticle is deployed.
      *
      * @param others the swarm's models that generate text, among which one may draft
-     * @param olderMembers as for {@link CacheChoice}
+     * @param olderMembers as for {@link KvCacheTypeSelector}
      * @param hasTime to warm up, since no request waits yet
      * @param reports is told how this coordinator is, at each change
      * @param shared by the machine's coordinators
@@ -138,7 +138,7 @@ public final class CoordinatorVerticle extends VerticleBase {
             ResidencyEffect.Start given,
             boolean hasTime,
             Consumer<Runner> reports,
-            GroupOrders shared) {
+            TensorParallelAssignments shared) {
         origin = known;
         generators = others;
         hasOlderMembers = olderMembers;
@@ -152,23 +152,23 @@ public final class CoordinatorVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         driver = new CoordinatorDriver(vertx);
-        cache = new CacheReviews(
-                new CacheChoice(profile.compute().cache(), hasOlderMembers), driver, () -> loading.rejoin());
+        cache = new KvCacheTypeUpdater(
+                new KvCacheTypeSelector(profile.compute().cache(), hasOlderMembers), driver, () -> loading.rejoin());
         cache.watchCoordinators(endpoint, profile.cluster().name());
-        var commands = new Commands(bus, endpoint.nodeId(), cache.choice::isInt8);
+        var commands = new NodeCommandClient(bus, endpoint.nodeId(), cache.choice::isInt8);
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, origin);
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin);
-        upkeep = new ReconcilerDriver(endpoint, bus, profile, commands, finder, orders, cache, driver);
+        upkeep = new PlacementDriver(endpoint, bus, profile, commands, finder, orders, cache, driver);
         journal = new JournalStreams(endpoint, bus, profile, preset, driver);
         stages = new StageStreams(endpoint, commands, driver);
         var prediction = new ExpertPrediction(vertx, profile, driver, stages);
         Audits audits = upkeep.audits();
         engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), prediction, drafts, tracer);
 
-        var images = new Images(environment, vertx, endpoint, profile, projectors, driver);
-        bus.listen(Addresses.WAITING, news -> waitingReason = news.reason());
-        new Requests(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason).start();
-        new RawRequests(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
+        var images = new ImageInputPipeline(environment, vertx, endpoint, profile, projectors, driver);
+        bus.listen(BusAddresses.WAITING, news -> waitingReason = news.reason());
+        new RequestPreprocessor(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason).start();
+        new PlainPromptHandler(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
         prediction.answer(bus);
         var status = new SwarmStatus(
                 bus,
@@ -180,29 +180,29 @@ public final class CoordinatorVerticle extends VerticleBase {
                 driver::model,
                 driver::ready,
                 this::groups);
-        new Reports(profile, driver, status, audits, prediction.paging(), projectors, this::groups).answer(bus);
-        bus.answerLocally(Addresses.PLAN, wish -> upkeep.plan(wish.sequences()));
+        new StatusReporter(profile, driver, status, audits, prediction.paging(), projectors, this::groups).answer(bus);
+        bus.answerLocally(BusAddresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(
-                Addresses.PROOF,
+                BusAddresses.PROOF,
                 wish -> new PipelineProof(engine, upkeep.groups(), commands, profile)
                         .prove(driver.serving(), Objects.requireNonNull(driver.accepting()), wish));
-        loading = new LoadReporter(
+        loading = new ModelStateReporter(
                 endpoint,
                 profile,
                 driver,
                 upkeep,
                 task,
-                listener.andThen(runner -> bus.tell(Addresses.OWN_RUNNER, runner)),
+                listener.andThen(runner -> bus.tell(BusAddresses.OWN_RUNNER, runner)),
                 projectors);
-        bus.listenToAll(Addresses.CACHES_CLEARED, (_, scopes) -> {
+        bus.listenToAll(BusAddresses.CACHES_CLEARED, (_, scopes) -> {
             if (driver.engine() instanceof Engine leading) {
                 leading.forget(scopes);
                 driver.feed(new EngineInput.Tick());
             }
         });
-        bus.listen(Addresses.STEER, loading::steer);
-        bus.listen(Addresses.ROOM_CHANGED, _ -> loading.roomChanged());
-        bus.answerLocally(Addresses.RETIRE, wish -> {
+        bus.listen(BusAddresses.STEER, loading::steer);
+        bus.listen(BusAddresses.ROOM_CHANGED, _ -> loading.roomChanged());
+        bus.answerLocally(BusAddresses.RETIRE, wish -> {
             Promise<Boolean> done = Promise.promise();
             context.runOnContext(_ -> loading.retire(wish.unloads()).onComplete(done));
             return done.future();
@@ -218,10 +218,10 @@ public final class CoordinatorVerticle extends VerticleBase {
     public Future<?> stop() {
         // The machine's connections may outlast this coordinator, so its clients and stages are told.
         driver.feedNow(new EngineInput.Close(ErrorCode.NOT_READY, "this coordinator has ended. Ask again."));
-        bus.tell(Addresses.WAITING, new Local.Waiting("", false));
+        bus.tell(BusAddresses.WAITING, new Local.Waiting("", false));
         stopped = true;
         loading.end();
-        bus.tell(Addresses.COORDINATES, "");
+        bus.tell(BusAddresses.COORDINATES, "");
         driver.stop();
         upkeep.stop();
         journal.stop();
@@ -233,7 +233,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     /** Coordinators know their peers by the model's root hash, so nothing begins before. */
     private void findModel() {
         // A draft model that does not fit is tried again without fetching the model again.
-        Future<Model> found = search == null || search.failed() ? finder.find() : search;
+        Future<ServedModel> found = search == null || search.failed() ? finder.find() : search;
         search = found;
         found.compose(model -> openDraft(model)
                         .compose(_ -> projectors.look(model))
@@ -259,7 +259,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 });
     }
 
-    private Future<?> openDraft(Model model) {
+    private Future<?> openDraft(ServedModel model) {
         String named = profile.coordinator().draft();
         return named == null || !profile.coordinator().drafting() || drafts.hasModel() || model.embedder() != null
                 ? Future.succeededFuture()
@@ -267,25 +267,25 @@ public final class CoordinatorVerticle extends VerticleBase {
                         .onSuccess(drafts::use);
     }
 
-    private void begin(Model model) {
+    private void begin(ServedModel model) {
         if (stopped) {
             return;
         }
-        var world = new ModelSurroundings(
+        var world = new CoordinatorLookups(
                 model,
                 profile,
                 endpoint,
                 upkeep.members(),
                 upkeep.audits().trust(),
                 drafts,
-                new Readers(model, profile, cache.choice),
+                new PrefillNodeFinder(model, profile, cache.choice),
                 upkeep.prefixes(),
                 upkeep::longestContext);
-        var siblings = new SiblingFinder(vertx, bus, profile.compute(), model, drafts);
+        var siblings = new DraftModelFinder(vertx, bus, profile.compute(), model, drafts);
         boolean wantsSibling = profile.coordinator().drafting() && !drafts.hasModel() && model.embedder() == null;
         driver.begin(model, new Coordinator(world.settings(warmsUp), world), this::carryOut, this::failed);
         upkeep.found(model);
-        bus.tell(Addresses.COORDINATES, model.name());
+        bus.tell(BusAddresses.COORDINATES, model.name());
         loading.found();
         driver.feed(new Succession.Input.Begin(task.leads()));
         vertx.setPeriodic(1000, _ -> {
@@ -348,7 +348,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     }
 
     private void tellContext() {
-        Model model = driver.knownModel();
+        ServedModel model = driver.knownModel();
         int context = driver.contextLength(profile);
         if (context != toldContext && !driver.shortContext(profile).isEmpty()) {
             LOG.warn("{}: {}", model.name(), driver.shortContext(profile));
@@ -372,6 +372,6 @@ public final class CoordinatorVerticle extends VerticleBase {
 
     private List<Local.GroupState> groups() {
         Pipeline through = driver.ready();
-        return through == null ? List.of() : GroupStates.of(upkeep.groups().formed(), through);
+        return through == null ? List.of() : TensorParallelStatus.of(upkeep.groups().formed(), through);
     }
 }

@@ -31,28 +31,28 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Coordinators;
+import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.nodes.Heartbeats;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.nodes.HeartbeatMonitor;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Finds the model's other coordinators, carries the journal between the leader and its standbys, and watches the leader. One event loop. */
-final class JournalStreams implements Heartbeats.Listener {
+final class JournalStreams implements HeartbeatMonitor.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(JournalStreams.class);
 
     /** In a large swarm the DHT is needed only to find roles with a profile, and each lookup brings a signed record of every member. */
     private static final long ROLE_LOOKUP_NANOS = Duration.ofMinutes(2).toNanos();
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ModelPreset preset;
     private final CoordinatorDriver driver;
-    private final Heartbeats watch;
+    private final HeartbeatMonitor watch;
 
     /** The streams by which this coordinator has asked others for their journals. */
     private final Map<NodeId, FrameStream> asked = new HashMap<>();
@@ -69,13 +69,13 @@ final class JournalStreams implements Heartbeats.Listener {
     private boolean stopped;
     private long lookupNanos = System.nanoTime();
 
-    JournalStreams(Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, CoordinatorDriver driver) {
+    JournalStreams(PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset, CoordinatorDriver driver) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
         this.preset = preset;
         this.driver = driver;
-        watch = new Heartbeats(endpoint.vertx(), endpoint, () -> Epoch.FIRST, Liveness.Bounds.PATIENT, this);
+        watch = new HeartbeatMonitor(endpoint.vertx(), endpoint, () -> Epoch.FIRST, Liveness.Bounds.PATIENT, this);
         Consumer<FrameStream> handler = stream -> stream.onFrame(frame -> serve(stream, frame));
         if (bus.coordinator() == 0) {
             endpoint.onStream(StreamKind.JOURNAL, handler);
@@ -124,7 +124,7 @@ final class JournalStreams implements Heartbeats.Listener {
         if (!searches && (large == null || System.nanoTime() - lookupNanos >= 0)) {
             searches = true;
             lookupNanos = System.nanoTime() + ROLE_LOOKUP_NANOS;
-            Coordinators.listed(bus, profile.cluster().name(), endpoint.nodeId())
+            CoordinatorDiscovery.listed(bus, profile.cluster().name(), endpoint.nodeId())
                     .onComplete(_ -> searches = false)
                     .onFailure(failure -> LOG.debug("the DHT was not asked: {}", failure.getMessage()))
                     .onSuccess(found -> {
@@ -247,7 +247,7 @@ final class JournalStreams implements Heartbeats.Listener {
         Coordinator state = driver.state();
         if (!peer.isCoordinatorOf(profile.cluster().name())) {
             stream.refuse(ErrorCode.NOT_ALLOWED, "a journal is for coordinators of this cluster alone.");
-        } else if (driver.model() instanceof Model own
+        } else if (driver.model() instanceof ServedModel own
                 && !own.manifest().modelRoot().equals(model)) {
             stream.refuse(ErrorCode.NOT_FOUND, "this coordinator's model is another one.");
         } else if (state == null || !state.succession().isWorking()) {

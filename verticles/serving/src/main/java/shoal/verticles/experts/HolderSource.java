@@ -33,7 +33,7 @@ import shoal.codec.holders.RangeProof;
 import shoal.codec.holders.Source;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.peer.PeerRefusedException;
 
@@ -239,7 +239,7 @@ public final class HolderSource implements ExpertSource {
                 int first = (int) (range.offset() / file.pieceLength());
                 int last = (int) ((range.end() - 1) / file.pieceLength());
                 network.bus()
-                        .tell(Addresses.FETCH_FIRST, new Local.FetchFirst(file.piecesRoot(), first, last - first + 1));
+                        .tell(BusAddresses.FETCH_FIRST, new Local.FetchFirst(file.piecesRoot(), first, last - first + 1));
             }
         }
         return network.store()

@@ -23,15 +23,15 @@ import shoal.codec.group.GroupMessage;
 import shoal.codec.internal.wire.CorrectedOrder;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.Pulse;
+import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** Keeps this node in the groups that coordinators have ordered. An order ends with the coordinator's connection. */
@@ -40,7 +40,7 @@ public final class GroupVerticle extends VerticleBase {
     private static final long TEND_MILLIS = 500;
     private static final long REST_MILLIS = 60_000;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
@@ -48,10 +48,10 @@ public final class GroupVerticle extends VerticleBase {
     private final Map<NodeId, List<Assignment>> orders = new HashMap<>();
     private final Map<Assignment, Membership> memberships = new HashMap<>();
     private Surroundings around;
-    private Pulse tending;
+    private BackoffTimer tending;
 
     @SuppressWarnings("NullAway.Init") // the surroundings need the verticle's context
-    public GroupVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, GroupHost host) {
+    public GroupVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ShardStore store, GroupHost host) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
@@ -66,8 +66,8 @@ public final class GroupVerticle extends VerticleBase {
         around = new Surroundings(context, peers, bus, store, host, port);
         peers.onStream(StreamKind.GROUP, this::serve);
         peers.onPeerLost(this::lost);
-        bus.listen(Addresses.FILE_DAMAGED, this::damaged);
-        tending = new Pulse(vertx, TEND_MILLIS, REST_MILLIS, () -> {
+        bus.listen(BusAddresses.FILE_DAMAGED, this::damaged);
+        tending = new BackoffTimer(vertx, TEND_MILLIS, REST_MILLIS, () -> {
             memberships.values().forEach(Membership::tend);
             port.closeIfUnused(System.nanoTime());
             return !memberships.isEmpty();

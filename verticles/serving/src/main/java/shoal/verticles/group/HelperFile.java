@@ -28,7 +28,7 @@ import shoal.codec.base.ByteRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.parts.PartCheck;
 import shoal.verticles.store.StoredFile;
@@ -184,7 +184,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
                 null);
         try {
             around.bus()
-                    .ask(Addresses.FETCH, wish)
+                    .ask(BusAddresses.FETCH, wish)
                     .toCompletionStage()
                     .toCompletableFuture()
                     .join();

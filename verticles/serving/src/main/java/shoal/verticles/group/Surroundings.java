@@ -13,11 +13,11 @@ import shoal.codec.group.Assignment;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** What all of a node's groups share. */
-record Surroundings(Context context, Peers peers, CommandBus bus, ShardStore store, GroupHost host, MeshPort port) {
+record Surroundings(Context context, PeerNetwork peers, CommandBus bus, ShardStore store, GroupHost host, MeshPort port) {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /** Where the members above a rank listen. Each host is the one that this node's own QUIC packets reach. */

@@ -23,12 +23,12 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Answers beats of coordinators, holds the trip-wires by which it notices this process's death, and asks it to take the work back
@@ -38,7 +38,7 @@ public final class HeartbeatVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(HeartbeatVerticle.class);
     private static final int MAX_WIRES = 1024;
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final Role role;
@@ -54,7 +54,7 @@ public final class HeartbeatVerticle extends VerticleBase {
     private boolean restsForDrain;
     private @Nullable Promise<Boolean> handingOver;
 
-    public HeartbeatVerticle(Peers endpoint, CommandBus bus, Profile profile, Role role) {
+    public HeartbeatVerticle(PeerNetwork endpoint, CommandBus bus, Profile profile, Role role) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -63,8 +63,8 @@ public final class HeartbeatVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.LEAVE, _ -> handOver(Availability.LEAVING));
-        bus.listen(Addresses.DRAIN_LAYERS, this::drain);
+        bus.answerLocally(BusAddresses.LEAVE, _ -> handOver(Availability.LEAVING));
+        bus.listen(BusAddresses.DRAIN_LAYERS, this::drain);
         return layWire().onComplete(_ -> {
             endpoint.onStream(StreamKind.WATCH, this::serve);
             if (role == Role.NODE) {
@@ -122,7 +122,7 @@ public final class HeartbeatVerticle extends VerticleBase {
                     replies.clear();
                     replies.add(leases.answer(stream.peer().id(), ask, System.nanoTime()));
                     if (models.put(stream, ask.model()) == null) {
-                        bus.tell(Addresses.WATCHED, Set.copyOf(models.values()));
+                        bus.tell(BusAddresses.WATCHED, Set.copyOf(models.values()));
                     }
                 }
                 case Frame.Relieved relieved when fromAbove -> relieved(relieved.epoch());
@@ -140,7 +140,7 @@ public final class HeartbeatVerticle extends VerticleBase {
         stream.onClose(() -> {
             watchers.remove(stream);
             if (models.remove(stream) != null) {
-                bus.tell(Addresses.WATCHED, Set.copyOf(models.values()));
+                bus.tell(BusAddresses.WATCHED, Set.copyOf(models.values()));
             }
             if (watchers.isEmpty()) {
                 done(true); // The coordinator that gave the work is gone.

@@ -18,17 +18,17 @@ import shoal.codec.command.Result;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.Pulse;
+import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderNetwork;
 import shoal.verticles.experts.HolderSource;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** Serves this process's experts. On a node it also keeps the node's share, and finds the holders that its paged stages can use. */
@@ -39,7 +39,7 @@ public final class HoldersVerticle extends VerticleBase {
     private static final int TICKS_TO_TEND = 3;
     private static final int TICKS_TO_SEARCH = 50;
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
@@ -53,13 +53,13 @@ public final class HoldersVerticle extends VerticleBase {
     private ExpertServer server;
     private boolean tending;
     private volatile boolean stopped;
-    private Pulse pulse;
+    private BackoffTimer pulse;
     private long ticks;
 
     /** @param node null in a process that computes nothing, which serves from its disk alone */
     @SuppressWarnings("NullAway.Init") // The network and the server need the context.
     public HoldersVerticle(
-            Peers endpoint, CommandBus bus, Profile profile, ShardStore store, @Nullable NodeExperts node) {
+            PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store, @Nullable NodeExperts node) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -71,7 +71,7 @@ public final class HoldersVerticle extends VerticleBase {
     public Future<?> start() {
         network = new HolderNetwork(context, store, bus, profile.cluster().name());
         server = new ExpertServer(vertx, network, profile, node);
-        pulse = new Pulse(vertx, TICK_MILLIS, REST_MILLIS, this::tick);
+        pulse = new BackoffTimer(vertx, TICK_MILLIS, REST_MILLIS, this::tick);
         endpoint.onStream(StreamKind.EXPERTS, stream -> {
             pulse.wake();
             server.accept(stream);
@@ -80,14 +80,14 @@ public final class HoldersVerticle extends VerticleBase {
         if (experts != null) {
             experts.connect(network, pulse::wake);
             endpoint.onPeer(this::follow);
-            bus.listen(Addresses.UNLOADED, root -> {
+            bus.listen(BusAddresses.UNLOADED, root -> {
                 experts.forget(root);
                 vertx.executeBlocking(() -> dismiss(root), false);
             });
             bus.listen(
-                    Addresses.MEMBER_LOST,
+                    BusAddresses.MEMBER_LOST,
                     gone -> sources().forEach(source -> source.client().lose(gone.node())));
-            bus.answerLocally(Addresses.SHARE_EXPERTS, order -> {
+            bus.answerLocally(BusAddresses.SHARE_EXPERTS, order -> {
                 experts.obey(order);
                 return Future.succeededFuture(new Result.ExpertsShared());
             });
@@ -121,7 +121,7 @@ public final class HoldersVerticle extends VerticleBase {
         sources().stream()
                 .map(HolderSource::news)
                 .filter(Objects::nonNull)
-                .forEach(news -> bus.tell(Addresses.EXPERTS_PAGED, news));
+                .forEach(news -> bus.tell(BusAddresses.EXPERTS_PAGED, news));
         if (ticks % TICKS_TO_SEARCH == 0 || !searched.containsAll(paged)) {
             searched = Set.copyOf(paged);
             paged.stream().map(HeldStage::piecesRoot).distinct().forEach(this::search);
@@ -141,7 +141,7 @@ public final class HoldersVerticle extends VerticleBase {
     /** Connects to the peers that have pieces of the file; each new connection is followed. */
     private void search(Hash256 root) {
         endpoint.connected().onSuccess(peers -> peers.forEach(this::follow));
-        bus.ask(Addresses.FIND_PROVIDERS, new Local.FindProviders(root))
+        bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(root))
                 .onFailure(failure -> LOG.debug("no holders were looked for: {}", failure.getMessage()))
                 .onSuccess(found -> found.records().stream()
                         .map(each -> each.record().provider())

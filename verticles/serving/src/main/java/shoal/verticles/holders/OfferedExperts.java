@@ -20,7 +20,7 @@ import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderClient;
 import shoal.verticles.experts.HolderSource;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -42,7 +42,7 @@ final class OfferedExperts {
     record Held(Metainfo file, ExpertRegistry registry, int pieces, BitSet onDisk, BitSet inMemory) {}
 
     /** @param bytes the caller releases them */
-    record Packed(Lease bytes, boolean fromMemory) {}
+    record Packed(PooledBuffer bytes, boolean fromMemory) {}
 
     OfferedExperts(Hash256 root, ShardStore store, Supplier<List<HeldStage>> stages) {
         this.root = root;
@@ -103,7 +103,7 @@ final class OfferedExperts {
     /** Copies an expert with its margins, from memory if it can. It blocks. @throws IOException if it is not here */
     Packed pack(Held known, ExpertId id, int bytes) throws IOException {
         RangeProof.Blocks blocks = (first, count, into) -> store.read(root, first, count, into);
-        Lease lease = Lease.of(bytes);
+        PooledBuffer lease = PooledBuffer.of(bytes);
         try {
             ByteBuffer into = lease.bytes();
             boolean isMapped = false;

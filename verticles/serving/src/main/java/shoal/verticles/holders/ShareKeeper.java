@@ -23,7 +23,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderNetwork;
@@ -142,7 +142,7 @@ final class ShareKeeper {
                 fetching = true;
                 network.bus()
                         .ask(
-                                Addresses.FETCH,
+                                BusAddresses.FETCH,
                                 new Local.FetchFile(
                                         root, name, List.of(), part, order == null ? 0 : order.size(), null))
                         .onSuccess(_ -> {

@@ -13,12 +13,12 @@ final class ExpertReports {
     private static final long INTERVAL_NANOS = 500_000_000;
 
     private final Context context;
-    private final StagePaging paging;
+    private final StageExpertPaging paging;
     private final Command.ExecuteTask task;
     private final FrameStream coordinator;
     private long lastNanos;
 
-    private ExpertReports(Context context, StagePaging paging, Command.ExecuteTask task, FrameStream coordinator) {
+    private ExpertReports(Context context, StageExpertPaging paging, Command.ExecuteTask task, FrameStream coordinator) {
         this.context = context;
         this.paging = paging;
         this.task = task;
@@ -27,7 +27,7 @@ final class ExpertReports {
 
     /** Sends the first report, by which the coordinator learns that the stage pages. Null if it does not, or the coordinator is older. */
     static @Nullable ExpertReports begin(
-            Context context, @Nullable StagePaging paging, Command.ExecuteTask task, FrameStream coordinator) {
+            Context context, @Nullable StageExpertPaging paging, Command.ExecuteTask task, FrameStream coordinator) {
         if (paging == null) {
             return null;
         }

@@ -46,14 +46,14 @@ import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
 import shoal.codec.wire.ToStage;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.trace.Tracer;
 
 /**
@@ -67,21 +67,21 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** How long closing a stage waits for the computing thread to finish its earlier work. */
     private static final int UNUSED_SECONDS = 60;
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final StageHost host;
+    private final StageRegistry host;
     private final Map<Key, Member> members = new HashMap<>();
     private final Map<Coming, Opening> coming = new HashMap<>();
 
     private final Set<FrameStream> inputs = new HashSet<>();
     private final Terms terms = new Terms();
-    private final Receipts receipts = new Receipts();
+    private final StageIoRecorder receipts = new StageIoRecorder();
     private final KvBackupStore shelf;
-    private StageSpans spans = new StageSpans(Tracer.OFF);
+    private StageTraceSpans spans = new StageTraceSpans(Tracer.OFF);
     private ComputeThread compute;
-    private IdleSlices slices;
-    private WorkReports reports;
+    private IdleSpeedSampler slices;
+    private StageProgressReporter reports;
 
     /** Layers that are being opened while they come. */
     private record Coming(Hash256 piecesRoot, Hash256 infoHash, LayerRange layers) {
@@ -114,7 +114,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     @SuppressWarnings("NullAway.Init") // the executor and what uses it are made when the verticle starts
-    public InferenceStageVerticle(Peers endpoint, CommandBus bus, Profile profile, StageHost host) {
+    public InferenceStageVerticle(PeerNetwork endpoint, CommandBus bus, Profile profile, StageRegistry host) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -124,16 +124,16 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     /** Call it before the verticle is deployed. */
     public InferenceStageVerticle tracedBy(Tracer tracer) {
-        spans = new StageSpans(tracer);
+        spans = new StageTraceSpans(tracer);
         return this;
     }
 
     @Override
     public Future<?> start() {
         compute = new ComputeThread(vertx);
-        slices = new IdleSlices(vertx, compute, host, bus);
+        slices = new IdleSpeedSampler(vertx, compute, host, bus);
         Future<Thread> computing = compute.run(Thread::currentThread);
-        reports = new WorkReports(
+        reports = new StageProgressReporter(
                 vertx,
                 () -> computing.succeeded()
                         ? ManagementFactory.getThreadMXBean()
@@ -142,19 +142,19 @@ public final class InferenceStageVerticle extends VerticleBase {
         endpoint.onStream(StreamKind.STAGE, this::serve);
         endpoint.onPeerLost(this::dropSessionsOf);
         bus.answerLocally(
-                Addresses.OPEN_STAGE,
+                BusAddresses.OPEN_STAGE,
                 wish -> (wish.coming() == null ? compute.run(() -> host.open(wish)) : openComing(wish))
                         .onSuccess(_ -> slices.opened())
                         .onFailure(this::endIfLost)
                         .map(shard -> new Local.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
-        bus.listen(Addresses.FILE_DAMAGED, this::damaged);
-        bus.listen(Addresses.CACHES_CLEARED, _ -> compute.execute(shelf::dropOrphans));
+        bus.listen(BusAddresses.FILE_DAMAGED, this::damaged);
+        bus.listen(BusAddresses.CACHES_CLEARED, _ -> compute.execute(shelf::dropOrphans));
         followDraftModels();
-        bus.answerLocally(Addresses.CLOSE_STAGE, this::closeStage);
-        bus.answerLocally(Addresses.EXECUTE_TASK, this::executeTask);
-        var sharing = new StageSharing(compute, host);
-        bus.answerLocally(Addresses.WHOLE_MODEL, sharing::whole);
-        bus.answerLocally(Addresses.STAGE_SESSIONS, wish -> {
+        bus.answerLocally(BusAddresses.CLOSE_STAGE, this::closeStage);
+        bus.answerLocally(BusAddresses.EXECUTE_TASK, this::executeTask);
+        var sharing = new SharedStageAccess(compute, host);
+        bus.answerLocally(BusAddresses.WHOLE_MODEL, sharing::whole);
+        bus.answerLocally(BusAddresses.STAGE_SESSIONS, wish -> {
             Member member = members.get(new Key(wish.pipeline(), wish.stage()));
             return member == null || !member.task().coordinator().id().equals(wish.coordinator())
                     ? Future.failedFuture("this node is not that stage of the asker's pipeline")
@@ -162,34 +162,34 @@ public final class InferenceStageVerticle extends VerticleBase {
                             member.stage(),
                             () -> context.runOnContext(_ -> member.copies().look(member.task()))));
         });
-        bus.answerLocally(Addresses.SPARE_BACKUPS, _ -> Future.succeededFuture(shelf));
+        bus.answerLocally(BusAddresses.SPARE_BACKUPS, _ -> Future.succeededFuture(shelf));
         var probe = new SpeedProbe(host);
         bus.answerLocally(
-                Addresses.PROBE_SPEED, type -> compute.run(() -> probe.bytesPerSecond(GgmlType.valueOf(type))));
-        var standBy = new StandBy(endpoint, host, compute, slices);
-        bus.answerLocally(Addresses.STAND_BY, standBy::ready);
+                BusAddresses.PROBE_SPEED, type -> compute.run(() -> probe.bytesPerSecond(GgmlType.valueOf(type))));
+        var spareWarmUp = new SpareWarmUp(endpoint, host, compute, slices);
+        bus.answerLocally(BusAddresses.STAND_BY, spareWarmUp::ready);
         var witnesses = new TranscriptService(endpoint, profile, host, compute);
         bus.answerLocally(
-                Addresses.TRANSCRIPT,
+                BusAddresses.TRANSCRIPT,
                 wish -> witnesses.answer(
                         wish, members.values().stream().collect(Collectors.toMap(Member::task, Member::stage))));
-        bus.answerLocally(Addresses.TRACE, wish -> {
+        bus.answerLocally(BusAddresses.TRACE, wish -> {
             receipts.trace(wish.seconds(), System.nanoTime());
             return Future.succeededFuture(new Result.Receipts(receipts.all()));
         });
-        bus.answerLocally(Addresses.LOADED, _ -> vertx.executeBlocking(() -> new Local.Loaded(host.loaded())));
+        bus.answerLocally(BusAddresses.LOADED, _ -> vertx.executeBlocking(() -> new Local.Loaded(host.loaded())));
         return Future.succeededFuture();
     }
 
     private void followDraftModels() {
         var byCoordinator = new HashMap<Integer, Long>();
-        bus.listenToAll(Addresses.DRAFT_BYTES, (coordinator, bytes) -> {
+        bus.listenToAll(BusAddresses.DRAFT_BYTES, (coordinator, bytes) -> {
             byCoordinator.compute(coordinator, (_, _) -> bytes == 0 ? null : bytes);
             long all =
                     byCoordinator.values().stream().mapToLong(Long::longValue).sum();
             compute.run(() -> host.leaveToDrafts(all)).onSuccess(changed -> {
                 if (changed) {
-                    bus.tell(Addresses.ROOM_CHANGED, all);
+                    bus.tell(BusAddresses.ROOM_CHANGED, all);
                 }
             });
         });
@@ -199,7 +199,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     public Future<?> stop() {
         // A sender keeps its stream, and only a new one reaches the verticle that replaces this one.
         List.copyOf(inputs).forEach(FrameStream::reset);
-        bus.tell(Addresses.ANSWERING, false);
+        bus.tell(BusAddresses.ANSWERING, false);
         List.copyOf(members.keySet()).forEach(this::drop);
         Future<?> closed = compute.run(() -> {
             shelf.close();
@@ -232,7 +232,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** What waits for a stage's layers goes on as they come. */
-    private final class EarlyUse implements StageHost.Arriving {
+    private final class EarlyUse implements StageRegistry.Arriving {
         private final Context context;
         private final Promise<Void> usable = Promise.promise();
 
@@ -416,10 +416,10 @@ public final class InferenceStageVerticle extends VerticleBase {
                         ways,
                         ExpertReports.begin(context, runs.paging(), task, ways.coordinator())));
         // It may wait behind long micro-batches, of an earlier epoch or of another model.
-        WorkReports.Work work = reports.begin(task, ways.coordinator());
+        StageProgressReporter.Work work = reports.begin(task, ways.coordinator());
         return compute.run(() -> {
                     boolean fresh = runs.join(task.epoch());
-                    StageRoom room = host.room(stage);
+                    KvCapacity room = host.room(stage);
                     return new Result.TaskAccepted(
                             task.pipeline(),
                             task.stage(),
@@ -461,7 +461,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         profile.compute().replayBytes(),
                         shelf,
                         nanos -> host.speedMeter().computed(stage, nanos))
-                .paged(host.expertCache(stage), StagePaging.TIMEOUT_NANOS);
+                .paged(host.expertCache(stage), StageExpertPaging.TIMEOUT_NANOS);
     }
 
     private Future<Stage> stageOf(Local.WithCache<Command.ExecuteTask> wish) {
@@ -477,7 +477,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             return Future.failedFuture(CommandException.notLoaded());
         }
         var load = new Command.LoadShard(task.shardId(), null, task.layers(), task.infoHash());
-        return bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(load, wish.int8()))
+        return bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(load, wish.int8()))
                 .map(_ -> found(task));
     }
 
@@ -571,7 +571,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     private void serve(FrameStream stream) {
         var backups = new KvBackupReceiver(
                 stream, host, compute, shelf, stage -> members.values().stream().anyMatch(uses(stage)));
-        var sliced = new SlicedFrames(stream, (frame, lease) -> serve(stream, backups, frame, lease));
+        var sliced = new FrameReassembler(stream, (frame, lease) -> serve(stream, backups, frame, lease));
         inputs.add(stream);
         stream.onEnd(() -> {
             backups.end();
@@ -591,7 +591,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         });
     }
 
-    private void serve(FrameStream stream, KvBackupReceiver backups, Frame frame, @Nullable Lease lease) {
+    private void serve(FrameStream stream, KvBackupReceiver backups, Frame frame, @Nullable PooledBuffer lease) {
         if (lease != null) {
             lease.retain();
         }
@@ -769,7 +769,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** Hands the computing thread work that a request waits for. */
     private <T> Future<T> compute(Member member, Callable<T> task) {
         slices.workBegins();
-        WorkReports.Work work = reports.begin(member.task(), member.coordinator());
+        StageProgressReporter.Work work = reports.begin(member.task(), member.coordinator());
         return compute.run(() -> {
                     host.requireSound(member.stage().stage());
                     return task.call();
@@ -853,7 +853,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** A process whose device is lost computes nothing any more; the launcher ends it, so that others take over for good. */
     private void endIfLost(Throwable failure) {
         if (failure instanceof StageLostException) {
-            bus.tell(Addresses.DEVICE_LOST, new Local.DeviceLost(bounded(failure)));
+            bus.tell(BusAddresses.DEVICE_LOST, new Local.DeviceLost(bounded(failure)));
         }
     }
 

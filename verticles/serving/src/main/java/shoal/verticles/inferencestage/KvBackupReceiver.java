@@ -23,7 +23,7 @@ final class KvBackupReceiver {
     private static final long EXPIRY_MILLIS = Duration.ofMinutes(10).toMillis();
 
     private final FrameStream stream;
-    private final StageHost host;
+    private final StageRegistry host;
     private final ComputeThread compute;
     private final KvBackupStore store;
     private final Predicate<Stage> isInUse;
@@ -31,7 +31,7 @@ final class KvBackupReceiver {
     private @Nullable KvBackupSource source;
 
     KvBackupReceiver(
-            FrameStream stream, StageHost host, ComputeThread compute, KvBackupStore store, Predicate<Stage> isInUse) {
+            FrameStream stream, StageRegistry host, ComputeThread compute, KvBackupStore store, Predicate<Stage> isInUse) {
         this.isInUse = isInUse;
         this.stream = stream;
         this.host = host;

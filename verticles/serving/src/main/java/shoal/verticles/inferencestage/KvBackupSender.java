@@ -13,7 +13,7 @@ import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.internal.wire.Extension;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Sends the keys and values of a stage to the node that stands by for it, so that little must be computed again when that takes over.
@@ -36,7 +36,7 @@ final class KvBackupSender {
     private static final long MOST_BATCH_BYTES = 32 << 20;
 
     private final Vertx vertx;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final ComputeThread compute;
     private final PipelineStage stage;
     private final String order;
@@ -51,7 +51,7 @@ final class KvBackupSender {
     private final Queue<Runnable> told = new ConcurrentLinkedQueue<>();
 
     /** @param order in which the kernels here add numbers */
-    KvBackupSender(Vertx vertx, Peers endpoint, ComputeThread compute, PipelineStage stage, String order) {
+    KvBackupSender(Vertx vertx, PeerNetwork endpoint, ComputeThread compute, PipelineStage stage, String order) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.compute = compute;

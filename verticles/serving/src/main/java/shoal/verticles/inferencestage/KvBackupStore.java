@@ -46,8 +46,8 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
     /** This node's stage for each source. A source must keep to one, since its pages have that one's shape. */
     private final Map<KvBackupSource, Stage> stages = new HashMap<>();
 
-    private final Map<Key, SnapshotBuffer> snapshots = new HashMap<>();
-    private final Map<Key, SnapshotBuffer> arriving = new HashMap<>();
+    private final Map<Key, StateSnapshotBuffer> snapshots = new HashMap<>();
+    private final Map<Key, StateSnapshotBuffer> arriving = new HashMap<>();
     private final Map<Stage, CacheShape> shapes = new WeakHashMap<>();
     private final Map<Stage, Double> nanosPerPosition = new WeakHashMap<>();
     private long arrivedBytes;
@@ -93,7 +93,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
         CacheShape shape = shape(stage);
         long frameBytes = KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS);
         // A run that the disk has only in part stays whole.
-        long forPages = maxBytes - Math.min(maxBytes / 2, 2 * PageCopies.FRAME_BYTES) - shape.snapshotBytes();
+        long forPages = maxBytes - Math.min(maxBytes / 2, 2 * KvBackupFrameBuilder.FRAME_BYTES) - shape.snapshotBytes();
         int pages = shape.pageBytes() == 0 || frameBytes > Frame.KeyValues.MAX_BYTES
                 ? 0
                 : Math.clamp(forPages / frameBytes, 0, PageHashes.MAX_PAGES);
@@ -163,7 +163,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
         if (part.offset() == 0 && (shape.pageBytes() == 0 || shelf.reach(key, part.length()) >= part.length())) {
             beginSnapshot(key, part);
         }
-        if (!(arriving.get(key) instanceof SnapshotBuffer buffer)
+        if (!(arriving.get(key) instanceof StateSnapshotBuffer buffer)
                 || buffer.length() != part.length()
                 || buffer.offset() != part.offset()) {
             return;
@@ -183,11 +183,11 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
             free(snapshots.remove(key));
         }
         if (shelf.charge(key, (snapshots.containsKey(key) ? 2 : 1) * part.size())) {
-            arriving.put(key, new SnapshotBuffer(part.length(), part.size()));
+            arriving.put(key, new StateSnapshotBuffer(part.length(), part.size()));
         }
     }
 
-    private static void free(@Nullable SnapshotBuffer snapshot) {
+    private static void free(@Nullable StateSnapshotBuffer snapshot) {
         if (snapshot != null) {
             snapshot.close();
         }
@@ -221,7 +221,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
             return 0;
         }
         int pages = shelf.reach(key, from);
-        int snapshot = snapshots.get(key) instanceof SnapshotBuffer state ? state.length() : 0;
+        int snapshot = snapshots.get(key) instanceof StateSnapshotBuffer state ? state.length() : 0;
         return !shape.needsSnapshots() ? pages : shape.pageBytes() == 0 || snapshot <= pages ? snapshot : 0;
     }
 
@@ -269,7 +269,7 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
                 .filter(each -> each.session() == session)
                 .findFirst()
                 .orElse(null);
-        SnapshotBuffer snapshot = snapshots.get(key);
+        StateSnapshotBuffer snapshot = snapshots.get(key);
         if (key == null
                 || (from | positions) % CacheShape.PAGE_POSITIONS != 0
                 || reach(key, from) < positions

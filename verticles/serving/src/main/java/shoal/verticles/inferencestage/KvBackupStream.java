@@ -10,13 +10,13 @@ import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.swarm.PacedFrames;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 
 /** The stream from a stage to its spare. Across a network it forms no queue, if the spare knows slices. One event loop. */
 final class KvBackupStream {
     private final FrameStream stream;
-    private final @Nullable MachineDriver<PacedFrames.Input, PacedFrames.Effect> paced;
+    private final @Nullable StateMachineDriver<PacedFrames.Input, PacedFrames.Effect> paced;
     private Promise<Void> arrival = Promise.promise();
 
     KvBackupStream(
@@ -27,8 +27,8 @@ final class KvBackupStream {
             Runnable closed) {
         this.stream = stream;
         paced = stream.peer().has(Feature.URGENCY) && stream.peer().crossesNetwork()
-                ? new MachineDriver<>(
-                        vertx, new PacedFrames(MachineDriver.nowNanos()), new PacedFrames.Input.Tick(), this::carryOut)
+                ? new StateMachineDriver<>(
+                        vertx, new PacedFrames(StateMachineDriver.nowNanos()), new PacedFrames.Input.Tick(), this::carryOut)
                 : null;
         stream.onFrame(frame -> {
             if (frame instanceof Frame.Refused refusal) {

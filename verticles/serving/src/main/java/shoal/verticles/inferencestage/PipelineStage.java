@@ -57,20 +57,20 @@ final class PipelineStage implements AutoCloseable {
     private final StageLedger ledger = new StageLedger();
     private final ReplayLog log;
     private final KvBackupStore shelf;
-    private final PageCopies copies;
+    private final KvBackupFrameBuilder copies;
     private final boolean isSection;
 
     private final @Nullable StageDrafting drafting;
     private final PendingImageRows images = new PendingImageRows();
-    private final WireRows rows;
+    private final ActivationBuffers rows;
     private final StageTranscripts transcript;
     private final StageEmbedding embedding;
-    private final EarlyStep early;
+    private final EagerDecodeStep early;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
-    private final Map<Long, StageSampling> samplings = new HashMap<>();
+    private final Map<Long, SequenceSampler> samplings = new HashMap<>();
     private final LongConsumer tokenNanos;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
-    private @Nullable StagePaging paging;
+    private @Nullable StageExpertPaging paging;
     private boolean closed;
     private float[] logits = new float[0];
     private ActivationType loggedType = ActivationType.F32;
@@ -126,13 +126,13 @@ final class PipelineStage implements AutoCloseable {
             LongConsumer tokenNanos,
             boolean isSection) {
         this.isSection = isSection;
-        copies = new PageCopies(stage, sequences, ledger, shelf.maxBytes());
+        copies = new KvBackupFrameBuilder(stage, sequences, ledger, shelf.maxBytes());
         this.shelf = shelf;
         this.stage = stage;
-        this.rows = new WireRows(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
+        this.rows = new ActivationBuffers(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
         this.drafting = isSection ? null : StageDrafting.of(stage);
         this.transcript = new StageTranscripts(stage);
-        this.early = new EarlyStep(stage, rows::output);
+        this.early = new EagerDecodeStep(stage, rows::output);
         this.embedding = new StageEmbedding(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -149,11 +149,11 @@ final class PipelineStage implements AutoCloseable {
 
     /** Before its first micro-batch. @param cache null if the stage's experts are not paged */
     PipelineStage paged(@Nullable ExpertCache cache, long timeoutNanos) {
-        paging = cache == null ? null : new StagePaging(stage, cache, timeoutNanos);
+        paging = cache == null ? null : new StageExpertPaging(stage, cache, timeoutNanos);
         return this;
     }
 
-    @Nullable StagePaging paging() {
+    @Nullable StageExpertPaging paging() {
         return paging;
     }
 
@@ -183,7 +183,7 @@ final class PipelineStage implements AutoCloseable {
         transcript.pause();
     }
 
-    WireRows rows() {
+    ActivationBuffers rows() {
         return rows;
     }
 
@@ -210,7 +210,7 @@ final class PipelineStage implements AutoCloseable {
         for (int i = 0; i < ids.length; i++) {
             ids[i] = batch.tokens().get(i);
         }
-        return early.claim(batch.head(), ids) instanceof EarlyStep.Begun begun
+        return early.claim(batch.head(), ids) instanceof EagerDecodeStep.Begun begun
                 ? finish(task, batch.head(), begun)
                 : run(task, batch.head(), List.of(), () -> new Batch.Input.Tokens(ids));
     }
@@ -220,7 +220,7 @@ final class PipelineStage implements AutoCloseable {
         return paging == null && drafting == null && early.advance();
     }
 
-    private Frame finish(Command.ExecuteTask task, BatchHead head, EarlyStep.Begun step) {
+    private Frame finish(Command.ExecuteTask task, BatchHead head, EagerDecodeStep.Begun step) {
         long begun = System.nanoTime() - step.spentNanos();
         try {
             transcript.took(task, head, step.batch(), sequences);
@@ -311,7 +311,7 @@ final class PipelineStage implements AutoCloseable {
             if (paging == null) {
                 compute(head, batch, output);
             } else if (paging.run(head, batch, () -> compute(head, batch, output))
-                    instanceof StagePaging.Setback setback) {
+                    instanceof StageExpertPaging.Setback setback) {
                 return failed(head, setback.sessions(), setback.code(), setback.why());
             }
             computed(head, computing);
@@ -488,7 +488,7 @@ final class PipelineStage implements AutoCloseable {
         copies.grown(session, 0);
     }
 
-    PageCopies copies() {
+    KvBackupFrameBuilder copies() {
         return copies;
     }
 
@@ -499,9 +499,9 @@ final class PipelineStage implements AutoCloseable {
         }
     }
 
-    /** As {@link PageCopies#next}; nothing while the sequences still lack layers. */
-    PageCopies.Batch nextCopies(Command.ExecuteTask task, String order, long mostBytes) {
-        return waiting.isEmpty() ? copies.next(task, order, mostBytes) : new PageCopies.Batch(List.of(), true);
+    /** As {@link KvBackupFrameBuilder#next}; nothing while the sequences still lack layers. */
+    KvBackupFrameBuilder.Batch nextCopies(Command.ExecuteTask task, String order, long mostBytes) {
+        return waiting.isEmpty() ? copies.next(task, order, mostBytes) : new KvBackupFrameBuilder.Batch(List.of(), true);
     }
 
     /** Of such tokens all take about as long: there is little to attend to yet. */
@@ -536,13 +536,13 @@ final class PipelineStage implements AutoCloseable {
     }
 
     private boolean scores(Slice slice) {
-        StageSampling sampling = samplings.get(slice.session());
+        SequenceSampler sampling = samplings.get(slice.session());
         return sampling != null && sampling.scores(slice);
     }
 
     /** How many of the highest logits decide a slice's tokens, where the stage can pick them; else 0. */
     private int picks(Slice slice) {
-        StageSampling sampling = samplings.get(slice.session());
+        SequenceSampler sampling = samplings.get(slice.session());
         int deciding =
                 sampling == null || sampling.scores(slice) ? 0 : Math.min(sampling.deciding(), stage.outputWidth());
         return deciding <= stage.mostPicks() ? deciding : 0;
@@ -603,7 +603,7 @@ final class PipelineStage implements AutoCloseable {
             if (!slice.sample()) {
                 continue;
             }
-            StageSampling sampling = samplings.get(slice.session());
+            SequenceSampler sampling = samplings.get(slice.session());
             List<Integer> drafted = slice.drafted();
             int position = slice.end() - drafted.size();
             int picks = picks(slice);
@@ -691,7 +691,7 @@ final class PipelineStage implements AutoCloseable {
         transcript.resampled(open.session());
         samplings.put(
                 open.session(),
-                new StageSampling(
+                new SequenceSampler(
                         open,
                         open.sampling().needsVocabulary() ? tokenizer.get() : null,
                         stage.compiled().threads()));
@@ -701,7 +701,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     void learn(Frame.SequenceTokens tokens) {
-        StageSampling sampling = samplings.get(tokens.session());
+        SequenceSampler sampling = samplings.get(tokens.session());
         if (sampling != null && ledger.isOf(tokens.epoch())) {
             transcript.resampled(tokens.session());
             sampling.learn(tokens, stage.contextLength());

@@ -8,11 +8,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.Stage;
 import shoal.codec.command.Result;
-import shoal.verticles.inferencestage.StageHost.Open;
+import shoal.verticles.inferencestage.StageRegistry.Open;
 
 /** Measures how fast a node's open stages compute, by trial tokens and by real ones. */
 public final class SpeedMeter {
-    private final @Nullable SpeedBook book;
+    private final @Nullable MeasuredSpeedStore book;
     private final NodeDevices devices;
     private final Supplier<List<Open>> open;
     private final Consumer<Stage> requireSound;
@@ -22,7 +22,7 @@ public final class SpeedMeter {
     private int measuredNext;
 
     /** @param book null not to measure @param requireSound throws if a stage must not compute */
-    SpeedMeter(@Nullable SpeedBook book, NodeDevices devices, Supplier<List<Open>> open, Consumer<Stage> requireSound) {
+    SpeedMeter(@Nullable MeasuredSpeedStore book, NodeDevices devices, Supplier<List<Open>> open, Consumer<Stage> requireSound) {
         this.book = book;
         this.devices = devices;
         this.open = open;
@@ -35,7 +35,7 @@ public final class SpeedMeter {
         if (book != null && !all.isEmpty()) {
             Open chosen = all.get(measuredNext++ % all.size());
             requireSound.accept(chosen.stage());
-            note(chosen, StageSpeed.tokenNanos(chosen.stage()));
+            note(chosen, StageSpeedProbe.tokenNanos(chosen.stage()));
             book.keep(System.nanoTime());
         }
     }

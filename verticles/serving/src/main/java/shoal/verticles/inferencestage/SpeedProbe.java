@@ -43,16 +43,16 @@ public final class SpeedProbe {
 
     private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
-    private final StageHost host;
+    private final StageRegistry host;
     private final KernelCache cache = KernelCache.ofUser();
     private final Map<GgmlType, Looked> looks = new EnumMap<>(GgmlType.class);
 
     private boolean isCold = true;
 
     /** The last figure that this process has measured or taken over, for an account without a cache. */
-    private record Looked(FreeSpeed speed, long atNanos) {}
+    private record Looked(IdleSpeedCache speed, long atNanos) {}
 
-    public SpeedProbe(StageHost host) {
+    public SpeedProbe(StageRegistry host) {
         this.host = host;
     }
 
@@ -65,7 +65,7 @@ public final class SpeedProbe {
                         String.valueOf(probeBytes()))
                 + ".speed";
         Looked last = looks.get(type);
-        FreeSpeed known = FreeSpeed.read(cache, key, Instant.now());
+        IdleSpeedCache known = IdleSpeedCache.read(cache, key, Instant.now());
         if (known == null && last != null) {
             known = last.speed;
         }
@@ -85,7 +85,7 @@ public final class SpeedProbe {
         return Math.min(MOST_BYTES, host.memoryBytes() / 4);
     }
 
-    private FreeSpeed measure(GgmlType type) {
+    private IdleSpeedCache measure(GgmlType type) {
         FileType pure = Stream.of(FileType.values())
                 .filter(each -> each.most() == type)
                 .findFirst()
@@ -94,7 +94,7 @@ public final class SpeedProbe {
             var layers = new RandomLayers(pure, probeBytes(), arena);
             try (Stage stage = Architectures.open(layers, layers.range(), StageSettings.of(host.kernels()))) {
                 if (stage.compiled().isDisplaced()) {
-                    return new FreeSpeed(Math.max(1, host.speedMeter().triedSpeed()), true, Instant.now());
+                    return new IdleSpeedCache(Math.max(1, host.speedMeter().triedSpeed()), true, Instant.now());
                 }
                 double bytes = 1e9 * LayerWeights.tokenBytes(layers.header(), layers.range());
                 long nanos = Long.MAX_VALUE;
@@ -103,7 +103,7 @@ public final class SpeedProbe {
                     long began = System.nanoTime();
                     long ofProcess = processNanos();
                     long ofThread = THREADS.getCurrentThreadCpuTime();
-                    nanos = Math.min(nanos, StageSpeed.tokenNanos(stage, BUDGET_NANOS, MOST_TOKENS));
+                    nanos = Math.min(nanos, StageSpeedProbe.tokenNanos(stage, BUDGET_NANOS, MOST_TOKENS));
                     double least = FREE_SHARE * (System.nanoTime() - began);
                     isFree |= THREADS.getCurrentThreadCpuTime() - ofThread > least
                             && processNanos() - ofProcess > least * host.threads();
@@ -111,10 +111,10 @@ public final class SpeedProbe {
                 isCold = false;
                 // A device's name has a colon. Its speed hardly depends on the processor.
                 if (isFree || host.kernelsName().contains(":")) {
-                    return new FreeSpeed(Math.round(bytes / nanos), false, Instant.now());
+                    return new IdleSpeedCache(Math.round(bytes / nanos), false, Instant.now());
                 }
                 double gain = Math.min(MOST_GAIN, 1 + GAIN_OF_THREAD * (host.threads() - 1));
-                return new FreeSpeed(
+                return new IdleSpeedCache(
                         Math.round(bytes / Math.min(nanos, loneThreadNanos(stage) / gain)), true, Instant.now());
             }
         }
@@ -135,7 +135,7 @@ public final class SpeedProbe {
                             var one = new Throttle.Limit();
                             one.set(1);
                             one.adopt();
-                            return StageSpeed.tokenNanos(
+                            return StageSpeedProbe.tokenNanos(
                                     stage, BUDGET_NANOS, MOST_TOKENS, THREADS::getCurrentThreadCpuTime);
                         },
                         Thread.ofPlatform().name("speed of one thread")::start)

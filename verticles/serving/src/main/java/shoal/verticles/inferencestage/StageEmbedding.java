@@ -17,16 +17,16 @@ final class StageEmbedding implements AutoCloseable {
     private static final ValueLayout.OfInt ID = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     private final Stage stage;
-    private final WireRows rows;
+    private final ActivationBuffers rows;
     private final TextBatches texts;
 
-    StageEmbedding(Stage stage, WireRows rows) {
+    StageEmbedding(Stage stage, ActivationBuffers rows) {
         this.stage = stage;
         this.rows = rows;
         texts = new TextBatches(stage);
     }
 
-    /** Returns the frame to send. The input of an {@link Frame.Embed} goes back to the {@link WireRows} once it is sent. */
+    /** Returns the frame to send. The input of an {@link Frame.Embed} goes back to the {@link ActivationBuffers} once it is sent. */
     Frame run(Frame.Embed batch) {
         TextBatchHead head = batch.head();
         Batch.Input input = input(batch);

@@ -6,12 +6,12 @@ import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Where a stage's frames go. @param next null for the last stage, and where this node runs the next one too */
 record StageOutputs(@Nullable FrameStream next, FrameStream coordinator) {
     /** The way to the coordinator is opened by every stage, so that each can say why it failed. */
-    static Future<StageOutputs> open(Peers endpoint, Command.ExecuteTask task) {
+    static Future<StageOutputs> open(PeerNetwork endpoint, Command.ExecuteTask task) {
         Contact next = task.next();
         Future<@Nullable FrameStream> toNext = next == null || next.id().equals(endpoint.nodeId())
                 ? Future.succeededFuture(null)

@@ -210,7 +210,7 @@ final class StageTranscripts {
     }
 
     /** Call it right after the token was sampled, with the place of its logits in the stage's output. */
-    void chose(Frame.SampledToken token, StageSampling sampling, MemorySegment output, long at, long bytes) {
+    void chose(Frame.SampledToken token, SequenceSampler sampling, MemorySegment output, long at, long bytes) {
         Entry entry = on ? entries.get(token.session()) : null;
         if (entry != null && sampling.isGenerated(token.position())) {
             entry.transcript.chose(

@@ -10,10 +10,10 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Answers what a pipeline's coordinator asks of this node's {@link StageTranscripts}es. One event loop. */
-record TranscriptService(Peers endpoint, Profile profile, StageHost host, ComputeThread compute) {
+record TranscriptService(PeerNetwork endpoint, Profile profile, StageRegistry host, ComputeThread compute) {
     /** @param stages those of this node, each with its present task */
     Future<AuditMessage> answer(Local.AskTranscripts wish, Map<Command.ExecuteTask, PipelineStage> stages) {
         var own = new HashMap<>(stages);
@@ -66,7 +66,7 @@ record TranscriptService(Peers endpoint, Profile profile, StageHost host, Comput
                         question,
                         task.term().model(),
                         file,
-                        StageHost.orderOf(host.order(), stage.stage().source().header()),
+                        StageRegistry.orderOf(host.order(), stage.stage().source().header()),
                         stage.stage().cacheFormat());
     }
 

@@ -10,7 +10,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
@@ -55,7 +55,7 @@ public final class LinkVerticle extends VerticleBase {
 
     /** @param told the failure that was logged last */
     private void open(TorrentLink link, String told) {
-        bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link))
+        bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link))
                 .compose(
                         opened -> Future.all(opened.stream().map(this::complete).toList()))
                 .onFailure(failure -> {
@@ -76,7 +76,7 @@ public final class LinkVerticle extends VerticleBase {
             return Future.succeededFuture();
         }
         Local.Part part = file.isProvisional() ? new Local.Part.Whole() : new Local.Part.Rest();
-        return bus.ask(Addresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
+        return bus.ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     wanted.whole().accept(fetched);
                     return fetched;

@@ -33,12 +33,12 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.Urgency;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.DiskSpace;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 
@@ -53,7 +53,7 @@ final class Deliveries {
     private static final Duration BRING_TIMEOUT = Duration.ofSeconds(5);
 
     private final Host host;
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final Map<Delivery.Bring, Coming> coming = new ConcurrentHashMap<>();
 
     /** Layers on their way to this machine. */
@@ -64,7 +64,7 @@ final class Deliveries {
         volatile long askedNanos;
     }
 
-    Deliveries(Host host, Peers peers) {
+    Deliveries(Host host, PeerNetwork peers) {
         this.host = host;
         this.peers = peers;
     }
@@ -158,7 +158,7 @@ final class Deliveries {
             case Delivery.AskPlan(Hash256 root) -> {
                 var stages = new ArrayList<ModelFiles.Share>();
                 host.bus()
-                        .await(host.bus().ask(Addresses.FORECAST, root))
+                        .await(host.bus().ask(BusAddresses.FORECAST, root))
                         .forEach((machine, runs) ->
                                 runs.forEach(layers -> stages.add(new ModelFiles.Share(machine, layers))));
                 yield new Delivery.Plan(stages);
@@ -215,7 +215,7 @@ final class Deliveries {
     }
 
     private void fetch(ModelFiles files, Local.Part part, Coming layers) throws IOException {
-        host.bus().await(host.bus().ask(Addresses.FETCH, Holding.part(files.weights(), new Local.Part.Header())));
+        host.bus().await(host.bus().ask(BusAddresses.FETCH, Holding.part(files.weights(), new Local.Part.Header())));
         StoredFile here = host.store().find(files.root()).orElseThrow();
         Bitfield pieces = PartNeeds.of(here, part).pieces();
         long lacking = pieces.minus(here.verified()).sizeIn(here.metainfo().pieces());
@@ -227,7 +227,7 @@ final class Deliveries {
         host.bus()
                 .await(host.bus()
                         .ask(
-                                Addresses.FETCH,
+                                BusAddresses.FETCH,
                                 Holding.part(files.weights(), part).as(Urgency.SOON)));
     }
 }

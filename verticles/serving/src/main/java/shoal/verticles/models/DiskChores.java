@@ -34,9 +34,9 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives the {@link DiskKeeper}. Its looks and chores run on threads that end with their work. Any thread may call it. */
 final class DiskChores {
@@ -52,7 +52,7 @@ final class DiskChores {
     private final ModelDisk disk;
     private final PullRuns pulls;
     private final Context context;
-    private final MachineDriver<Input, Effect> driver;
+    private final StateMachineDriver<Input, Effect> driver;
     private final Callable<Boolean> listing;
     private final Map<Hash256, Holding> holdings = new ConcurrentHashMap<>();
     private final Set<String> complaints = ConcurrentHashMap.newKeySet();
@@ -72,8 +72,8 @@ final class DiskChores {
         this.pulls = pulls;
         this.listing = listing;
         disk = host.disk();
-        driver = new MachineDriver<>(
-                context.owner(), new DiskKeeper(MachineDriver.nowNanos()), new Input.Tick(), this::carryOut);
+        driver = new StateMachineDriver<>(
+                context.owner(), new DiskKeeper(StateMachineDriver.nowNanos()), new Input.Tick(), this::carryOut);
     }
 
     /** @param doubts as in {@link Input.Stirred} */
@@ -202,7 +202,7 @@ final class DiskChores {
         // A machine that computes nothing does not answer.
         Set<Hash256> loaded = host.bus()
                 .await(host.bus()
-                        .ask(Addresses.LOADED, new Local.AskLoaded())
+                        .ask(BusAddresses.LOADED, new Local.AskLoaded())
                         .map(all -> all.shards().stream()
                                 .flatMap(shard -> shard.files().stream())
                                 .collect(Collectors.toSet()))
@@ -260,7 +260,7 @@ final class DiskChores {
                     holding.end();
                 }
             }
-            case Chore.StopFetching(Hash256 root) -> host.bus().tell(Addresses.FETCH_CANCEL, root);
+            case Chore.StopFetching(Hash256 root) -> host.bus().tell(BusAddresses.FETCH_CANCEL, root);
             case Chore.Forget(DiskKeeper.Claim claim) -> disk.forget((ModelDisk.Claim) claim);
             case Chore.Free(DiskKeeper.Claim claim) -> {
                 disk.free((ModelDisk.Claim) claim);
@@ -293,7 +293,7 @@ final class DiskChores {
                 seeds.put(root, seed);
             }
         });
-        host.bus().tell(Addresses.WEB_SEEDS, Map.copyOf(seeds));
+        host.bus().tell(BusAddresses.WEB_SEEDS, Map.copyOf(seeds));
     }
 
     private void tellIfMirrored() {
@@ -307,7 +307,7 @@ final class DiskChores {
                 host.book().models().all().stream().filter(SwarmModel::kept).count();
         if (host.book().models().isMirroredHere() && !whole.equals(mirrored) && wanted > 0 && whole.size() == wanted) {
             mirrored = whole;
-            host.bus().tell(Addresses.MIRRORED, true);
+            host.bus().tell(BusAddresses.MIRRORED, true);
         }
     }
 

@@ -29,13 +29,13 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.Gossip;
 import shoal.verticles.membership.OlderPeers;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Asks the members what their disks hold. A report is about a list of models, so two machines with different lists first exchange their records.
@@ -48,7 +48,7 @@ final class DiskSurveys {
     private static final long PATIENCE_SECONDS = 3;
 
     private final Context context;
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final Callable<DiskReport> own;
@@ -60,7 +60,7 @@ final class DiskSurveys {
     record Heard(String machine, String report) {}
 
     /** It blocks. */
-    DiskSurveys(Context context, Peers peers, CommandBus bus, SwarmBook book, Callable<DiskReport> own)
+    DiskSurveys(Context context, PeerNetwork peers, CommandBus bus, SwarmBook book, Callable<DiskReport> own)
             throws IOException {
         this.bus = bus;
         this.context = context;
@@ -72,7 +72,7 @@ final class DiskSurveys {
         heard = notes(book);
         remembered(book)
                 .forEach((machine, report) ->
-                        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, false)));
+                        bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, false)));
     }
 
     private static Notes<Heard> notes(SwarmBook book) throws IOException {
@@ -162,7 +162,7 @@ final class DiskSurveys {
     }
 
     private void tell(NodeId machine, DiskReport report) {
-        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, true));
+        bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, true));
     }
 
     /** The picture says for whom it is worth waiting. */
@@ -195,7 +195,7 @@ final class DiskSurveys {
                 .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
                 .compose(answer -> context.executeBlocking(() -> take(peer, answer), false))
                 .compose(differs -> differs && !isSecond
-                        ? bus.ask(Addresses.EXCHANGE_RECORDS, peer.id()).transform(_ -> exchange(peer, true))
+                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id()).transform(_ -> exchange(peer, true))
                         : Future.<Void>succeededFuture())
                 .onFailure(failure -> LOG.debug("no models from {}: {}", peer, failure.getMessage()));
     }

@@ -17,7 +17,7 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.PartNeeds;
@@ -152,7 +152,7 @@ final class Holding {
     }
 
     private void fetch(Local.FetchFile wish) {
-        host.bus().await(host.bus().ask(Addresses.FETCH, wish));
+        host.bus().await(host.bus().ask(BusAddresses.FETCH, wish));
     }
 
     private void bringShare(StoredFile here) throws IOException {
@@ -203,6 +203,6 @@ final class Holding {
             throw new IOException(
                     "piece " + piece + " has another hash than when the model was pulled. Check the proxy or mirror.");
         }
-        host.bus().tell(Addresses.PIECES_VERIFIED, new Local.PiecesVerified(root, piece, 1));
+        host.bus().tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(root, piece, 1));
     }
 }

@@ -18,7 +18,7 @@ import shoal.codec.models.Survey;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.bus.ModelOrder;
+import shoal.verticles.bus.ModelChangeRequest;
 import shoal.verticles.membership.ModelBook;
 import shoal.verticles.progress.Progress;
 
@@ -26,7 +26,7 @@ import shoal.verticles.progress.Progress;
 record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores keeper, Deliveries deliveries) {
     private static final long FOLLOW_NANOS = 200_000_000;
 
-    void carryOut(ModelOrder order) throws IOException {
+    void carryOut(ModelChangeRequest order) throws IOException {
         if (!host.book().right().includes(ModelList.TO_CHANGE)) {
             throw new CommandException(
                     ErrorCode.NOT_ALLOWED,
@@ -34,14 +34,14 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
         }
         Survey survey = disks.survey();
         switch (order) {
-            case ModelOrder.Pull pull -> pull(pull, survey);
-            case ModelOrder.Delete delete -> delete(delete, survey);
-            case ModelOrder.Copy copy -> copy(copy);
+            case ModelChangeRequest.Pull pull -> pull(pull, survey);
+            case ModelChangeRequest.Delete delete -> delete(delete, survey);
+            case ModelChangeRequest.Copy copy -> copy(copy);
         }
         disks.survey();
     }
 
-    private void pull(ModelOrder.Pull order, Survey before) throws IOException {
+    private void pull(ModelChangeRequest.Pull order, Survey before) throws IOException {
         PullName name = PullName.of(order.name(), order.isLocal());
         // A file of this machine may have changed since it was added, and an address's query is no part of its name.
         SwarmModel listed = PullName.meansFile(name.typed())
@@ -67,7 +67,7 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
     }
 
     /** A new stamp makes a model of {@code up} stay, and wins over a removal on a machine that is out of reach. */
-    private void confirm(ModelEntry entry, Survey survey, ModelOrder.Pull order) throws IOException {
+    private void confirm(ModelEntry entry, Survey survey, ModelChangeRequest.Pull order) throws IOException {
         if (entry.isCopy()) {
             tell(order, entry.name() + " is the swarm's copy of " + entry.source());
         }
@@ -78,7 +78,7 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
     }
 
     /** Begins the pull unless a member runs it, and tells its steps. @param entry of the model that has the name now */
-    private void follow(PullName name, @Nullable ModelEntry entry, Survey before, ModelOrder.Pull order) {
+    private void follow(PullName name, @Nullable ModelEntry entry, Survey before, ModelChangeRequest.Pull order) {
         boolean isComing = standing(name.shown(), before)
                 .filter(now -> now.state() == Survey.State.PULLING)
                 .isPresent();
@@ -138,11 +138,11 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
         return survey.list().find(name.shown()).map(ModelEntry::files).map(ModelFiles::root);
     }
 
-    private static void tell(ModelOrder.Pull order, String line) {
+    private static void tell(ModelChangeRequest.Pull order, String line) {
         boolean _ = order.progress().test(Progress.note(line));
     }
 
-    private void deliver(String name, Survey survey, ModelOrder.Pull order) {
+    private void deliver(String name, Survey survey, ModelChangeRequest.Pull order) {
         deliveries.deliver(name, survey, step -> {
             boolean _ = order.progress().test(step); // The layers are sent without a client too.
         });
@@ -157,7 +157,7 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
                 .or(() -> ofPull);
     }
 
-    private void delete(ModelOrder.Delete order, Survey survey) throws IOException {
+    private void delete(ModelChangeRequest.Delete order, Survey survey) throws IOException {
         ModelBook book = host.book().models();
         if (order.sourcesOnly()) {
             book.put(described(order.name()).withoutSources());
@@ -174,7 +174,7 @@ record ModelChanges(Host host, DiskSurveys disks, PullRuns pulls, DiskChores kee
         keeper.tidy();
     }
 
-    private void copy(ModelOrder.Copy order) throws IOException {
+    private void copy(ModelChangeRequest.Copy order) throws IOException {
         // Ollama's command adds the tag.
         String name = PullName.checked(order.name()).replaceFirst(":latest$", "");
         ModelEntry original = described(order.original());

@@ -32,10 +32,10 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
 import shoal.verticles.hub.OwnDownloads;
@@ -198,7 +198,7 @@ final class ModelDisk {
         put(claim);
         register(claim);
         bus.tell(
-                Addresses.FILE_STORED,
+                BusAddresses.FILE_STORED,
                 new Local.FileStored(whole.piecesRoot(), whole.infoHash().hash(), whole.name(), whole.length()));
         return entryOf(whole);
     }
@@ -445,7 +445,7 @@ final class ModelDisk {
 
     /** @param header a file that has the model's header; of a set, the first */
     static ModelFiles.Facts facts(Path header, Frame.FileEntry weights, boolean sees) throws IOException {
-        ModelFacts facts = Model.cut(
+        ModelFacts facts = ServedModel.cut(
                         header,
                         weights.name(),
                         weights.piecesRoot(),

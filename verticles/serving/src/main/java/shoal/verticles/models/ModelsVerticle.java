@@ -21,17 +21,17 @@ import shoal.codec.models.Survey;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** A machine's part in keeping the swarm's models. One event loop; what blocks runs on workers, or on threads that end with their work. */
 public final class ModelsVerticle extends VerticleBase {
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final Host host;
@@ -49,7 +49,7 @@ public final class ModelsVerticle extends VerticleBase {
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
     public ModelsVerticle(
             Environment environment,
-            Peers peers,
+            PeerNetwork peers,
             CommandBus bus,
             Profile profile,
             ShardStore store,
@@ -90,36 +90,36 @@ public final class ModelsVerticle extends VerticleBase {
                         .onFailure(failure -> stream.refuse(CommandException.codeOf(failure), Host.reason(failure)))));
         var changes = new ModelChanges(host, disks, pulls, keeper, deliveries);
         bus.answerLocally(
-                Addresses.CHANGE_MODELS,
+                BusAddresses.CHANGE_MODELS,
                 order -> onThread(() -> {
                     changes.carryOut(order);
                     return true;
                 }));
         bus.answerLocally(
-                Addresses.LIST_MODELS,
+                BusAddresses.LIST_MODELS,
                 couldChange -> onThread(() -> ModelListing.json(
                         book.models(),
                         disks.survey(),
                         couldChange && book.right().includes(ModelList.TO_CHANGE))));
         bus.answerLocally(
-                Addresses.DISK_LIMITS,
+                BusAddresses.DISK_LIMITS,
                 root -> DiskKeeper.newest(host.list().listed()).get(root) instanceof ModelFiles files
                                 && files.keepers().size() > 1
                         ? onThread(() -> disks.survey().limits(files))
                         : Future.succeededFuture(Map.<NodeId, List<LayerRange>>of()));
-        bus.listen(Addresses.FETCH_BEGUN, news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot())));
-        bus.listen(Addresses.FILE_SEEDED, _ -> changed(false));
+        bus.listen(BusAddresses.FETCH_BEGUN, news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot())));
+        bus.listen(BusAddresses.FILE_SEEDED, _ -> changed(false));
         var supplies = new Supplies(host, peers, disks);
-        bus.answerLocally(Addresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
+        bus.answerLocally(BusAddresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
         bus.answerLocally(
-                Addresses.COPIES,
+                BusAddresses.COPIES,
                 all -> onThread(
                         () -> ModelCopies.of(book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
-        bus.listen(Addresses.FILE_GONE, _ -> {
+        bus.listen(BusAddresses.FILE_GONE, _ -> {
             keeper.fileChanged();
             changed(true);
         });
-        bus.listen(Addresses.FILE_DAMAGED, _ -> changed(true));
+        bus.listen(BusAddresses.FILE_DAMAGED, _ -> changed(true));
         peers.onPeer(peer -> {
             if (peer.id().equals(book.owner()) && peer.role() == Role.RENDEZVOUS) {
                 keeper.stir(false);

@@ -16,13 +16,13 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** An owner of 0.2 keeps no list of models. Its members make the entries up, from the roster and the files that it seeds. It blocks. */
-record OlderOwner(Host host, Peers peers) {
+record OlderOwner(Host host, PeerNetwork peers) {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     /** Returns false while that owner has not hashed all of its models. */
@@ -53,7 +53,7 @@ record OlderOwner(Host host, Peers peers) {
     private void list(SwarmModel model, Frame.FileEntry weights, Frame.@Nullable FileEntry projector)
             throws IOException {
         Path header = host.bus()
-                .await(host.bus().ask(Addresses.FETCH, Holding.part(weights, new Local.Part.Header())))
+                .await(host.bus().ask(BusAddresses.FETCH, Holding.part(weights, new Local.Part.Header())))
                 .path();
         ModelFiles files = ModelDisk.whole(
                 header,

@@ -18,10 +18,10 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.ModelOrder;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.bus.ModelChangeRequest;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 
@@ -31,7 +31,7 @@ import shoal.verticles.hub.ResolveListener;
  *
  * @param name of the copy
  */
-record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.OverlayNames names) {
+record OverlayChange(Host host, String name, ModelFiles original, ModelChangeRequest.OverlayNames names) {
     /** @throws CommandException if one cannot be had, or does not fit the model */
     ModelFiles apply() throws IOException {
         if (names.adapter().isEmpty() && names.draft().isEmpty()) {
@@ -39,9 +39,9 @@ record OverlayChange(Host host, String name, ModelFiles original, ModelOrder.Ove
         }
         var made = new ArrayList<Path>();
         Path header = host.bus()
-                .await(host.bus().ask(Addresses.FETCH, Holding.part(original.weights(), new Local.Part.Header())))
+                .await(host.bus().ask(BusAddresses.FETCH, Holding.part(original.weights(), new Local.Part.Header())))
                 .path();
-        try (ModelFile model = Model.openHeader(header)) {
+        try (ModelFile model = ServedModel.openHeader(header)) {
             Path adapter = names.adapter().isEmpty() ? null : make(names.adapter(), true, model, made);
             Path draft = names.draft().isEmpty() ? null : make(names.draft(), false, model, made);
             made.clear();

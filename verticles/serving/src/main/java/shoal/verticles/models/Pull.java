@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.Pulls;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.progress.Progress;
@@ -117,7 +117,7 @@ final class Pull implements ResolveListener {
         long now = System.nanoTime();
         if (now - busyNanos >= BUSY_NANOS) {
             busyNanos = now;
-            host.bus().tell(Addresses.BUSY, new Local.Busy());
+            host.bus().tell(BusAddresses.BUSY, new Local.Busy());
         }
         step(status, completed, total);
     }

@@ -23,7 +23,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.PartNeeds;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.StoredFile;
 
 /** Finds out whether the files of a model that is waited for can come. It is thread-safe, and blocks. */
@@ -37,14 +37,14 @@ final class Supplies {
     private static final long BUSY_NANOS = Duration.ofSeconds(30).toNanos();
 
     private final Host host;
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final DiskSurveys disks;
     private final Map<Hash256, Probe> probes = new ConcurrentHashMap<>();
 
     /** @param pieces that the members had together */
     private record Probe(long nanos, long pieces, long busyUntilNanos, String trouble) {}
 
-    Supplies(Host host, Peers peers, DiskSurveys disks) {
+    Supplies(Host host, PeerNetwork peers, DiskSurveys disks) {
         this.host = host;
         this.peers = peers;
         this.disks = disks;

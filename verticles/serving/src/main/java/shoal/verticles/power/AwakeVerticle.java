@@ -6,9 +6,9 @@ import java.io.Closeable;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.driver.Pulse;
+import shoal.verticles.driver.BackoffTimer;
 
 /** Keeps the system awake while the machine computes or fetches pieces. A pull holds a {@link SleepLock} of its own. */
 public final class AwakeVerticle extends VerticleBase {
@@ -32,9 +32,9 @@ public final class AwakeVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        var pulse = new Pulse(vertx, PACE_MILLIS, REST_MILLIS, this::follow);
-        bus.listen(Addresses.BUSY, _ -> pulse.wake());
-        bus.listen(Addresses.PIECES_VERIFIED, _ -> {
+        var pulse = new BackoffTimer(vertx, PACE_MILLIS, REST_MILLIS, this::follow);
+        bus.listen(BusAddresses.BUSY, _ -> pulse.wake());
+        bus.listen(BusAddresses.PIECES_VERIFIED, _ -> {
             if (!hasFetched) {
                 hasFetched = true;
                 pulse.wake();

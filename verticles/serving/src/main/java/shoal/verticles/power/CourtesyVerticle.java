@@ -12,10 +12,10 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.courtesy.Courtesy;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ShardStore;
 
@@ -30,7 +30,7 @@ public final class CourtesyVerticle extends VerticleBase {
     private final int threads;
     private final BooleanSupplier computes;
     private final OtherPrograms others = new OtherPrograms();
-    private @Nullable MachineDriver<Courtesy.Input, Courtesy.Effect> driver;
+    private @Nullable StateMachineDriver<Courtesy.Input, Courtesy.Effect> driver;
     private long heldBytes;
     private volatile boolean isInUse;
 
@@ -57,12 +57,12 @@ public final class CourtesyVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        driver = new MachineDriver<>(vertx, new Courtesy(threads), new Courtesy.Input.Tick(), this::carryOut);
+        driver = new StateMachineDriver<>(vertx, new Courtesy(threads), new Courtesy.Input.Tick(), this::carryOut);
         feed(new Courtesy.Input.Holds(0));
-        bus.listen(Addresses.BUSY, _ -> feed(new Courtesy.Input.Works()));
+        bus.listen(BusAddresses.BUSY, _ -> feed(new Courtesy.Input.Works()));
         bus.listen(
-                Addresses.STAGES_CHANGED,
-                root -> bus.ask(Addresses.LOADED, new Local.AskLoaded())
+                BusAddresses.STAGES_CHANGED,
+                root -> bus.ask(BusAddresses.LOADED, new Local.AskLoaded())
                         .onSuccess(loaded -> holds(loaded.shards(), root)));
         return Future.succeededFuture();
     }

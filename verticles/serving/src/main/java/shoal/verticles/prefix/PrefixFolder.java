@@ -78,7 +78,7 @@ final class PrefixFolder {
     }
 
     /** Gives a file a label and a time of use. */
-    synchronized Path mark(Entry entry, CacheLabel label, Instant used) throws IOException {
+    synchronized Path mark(Entry entry, KvCacheFileName label, Instant used) throws IOException {
         Path place = directory.resolve(label.fileName(entry.header()));
         if (!place.equals(entry.path())) {
             BusyFiles.replace(entry.path(), place);

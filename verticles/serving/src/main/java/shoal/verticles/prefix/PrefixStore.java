@@ -47,7 +47,7 @@ import shoal.verticles.store.StoredFile;
 
 /**
  * The prefix files of one machine: those that a user has made or added, and the conversations that a node keeps by itself
- * ({@link KeptFiles}). The directories are the only record. Blocking; safe for several threads.
+ * ({@link KvDiskCache}). The directories are the only record. Blocking; safe for several threads.
  */
 public final class PrefixStore {
     /** The directory of made prefixes in the default store. */
@@ -59,7 +59,7 @@ public final class PrefixStore {
     private static final long SPARE_BYTES = 64 << 20;
 
     private final PrefixFolder made;
-    final KeptFiles kept;
+    final KvDiskCache kept;
 
     /** @param used for a kept file its last use, and for a made one when it was written */
     public record Entry(Path path, PrefixHeader header, long size, FileTime used) {
@@ -67,8 +67,8 @@ public final class PrefixStore {
             return path.toString().endsWith(MADE);
         }
 
-        CacheLabel label() {
-            return CacheLabel.of(String.valueOf(path.getFileName()));
+        KvCacheFileName label() {
+            return KvCacheFileName.of(String.valueOf(path.getFileName()));
         }
     }
 
@@ -78,16 +78,16 @@ public final class PrefixStore {
     }
 
     /** A temporary file for another node. Its holder deletes it, and closes its room. */
-    record Cut(Path path, KeptFiles.Reservation room) {}
+    record Cut(Path path, KvDiskCache.Reservation room) {}
 
     /** For a command, which keeps nothing by itself. @param warn gets one line for each file that is dropped */
     public PrefixStore(Path made, Consumer<String> warn) {
-        this(made, made, new Profile.Prefix(0L, 0, 0, null), new CacheRules() {}, warn);
+        this(made, made, new Profile.Prefix(0L, 0, 0, null), new KvRetentionPolicy() {}, warn);
     }
 
-    PrefixStore(Path made, Path kept, Profile.Prefix settings, CacheRules rules, Consumer<String> warn) {
+    PrefixStore(Path made, Path kept, Profile.Prefix settings, KvRetentionPolicy rules, Consumer<String> warn) {
         this.made = new PrefixFolder(made, MADE, warn);
-        this.kept = new KeptFiles(new PrefixFolder(kept, CacheFolder.KEPT, warn), settings, rules);
+        this.kept = new KvDiskCache(new PrefixFolder(kept, CacheFolder.KEPT, warn), settings, rules);
     }
 
     /** The files in a node's {@link CacheFolder}. */
@@ -97,7 +97,7 @@ public final class PrefixStore {
 
     /** Deletes the files there that may be of any swarm, since an earlier version has written them. */
     public static void deleteUnowned(Path folder) throws IOException {
-        CacheFolder.deleteKept(folder, name -> CacheLabel.of(name).isUnowned());
+        CacheFolder.deleteKept(folder, name -> KvCacheFileName.of(name).isUnowned());
     }
 
     /** All files with a sound header and size. Damaged ones are dropped on the way. */
@@ -127,7 +127,7 @@ public final class PrefixStore {
      *
      * @param scope null from an older coordinator
      */
-    public CacheOwner owner(@Nullable String scope) {
+    public KvCacheOwner owner(@Nullable String scope) {
         return kept.owner(scope);
     }
 
@@ -214,7 +214,7 @@ public final class PrefixStore {
             if (restores) {
                 kept.use(
                         match.entries(shares(match, pages, layers).stream().flatMap(share -> share.holder().stream())),
-                        label -> new CacheLabel(label.owner(), false, label.first()));
+                        label -> new KvCacheFileName(label.owner(), false, label.first()));
                 match = match(kind, pages);
             }
             return new PrefixView(pages.positions(), shares(match, pages, layers));
@@ -271,15 +271,15 @@ public final class PrefixStore {
     }
 
     /** Writes a file with these layers and pages and nothing else. */
-    Cut cut(StateKind kind, PageHashes pages, LayerRange layers, int from, CacheOwner owner) throws IOException {
+    Cut cut(StateKind kind, PageHashes pages, LayerRange layers, int from, KvCacheOwner owner) throws IOException {
         var salt = new byte[Hash256.SIZE_BYTES];
         new SecureRandom().nextBytes(salt);
         try (PrefixView view = view(kind, pages, layers, false)) {
             var header = new PrefixHeader(
                             kind, layers, pages, view.snapshots(), view.parts(), List.of(), Hash256.of(salt))
                     .from(from);
-            KeptFiles.Reservation room = reserve(
-                    new KeptFiles.Wish(kind, pages, layers, owner, KeptFiles.Purpose.LOAN),
+            KvDiskCache.Reservation room = reserve(
+                    new KvDiskCache.Wish(kind, pages, layers, owner, KvDiskCache.Purpose.LOAN),
                     PrefixWriter.sizeBytes(header),
                     0);
             try {
@@ -310,15 +310,15 @@ public final class PrefixStore {
      * @param prompt the conversation's pages from its start
      * @throws IOException if a rule or the room declines it, before or after the writing; nothing is left of it then
      */
-    public Path keep(PrefixHeader header, PageHashes prompt, CacheOwner owner, boolean isMirror, Content content)
+    public Path keep(PrefixHeader header, PageHashes prompt, KvCacheOwner owner, boolean isMirror, Content content)
             throws IOException {
-        var wish = new KeptFiles.Wish(
+        var wish = new KvDiskCache.Wish(
                 header.kind(),
                 prompt,
                 header.layers(),
                 owner,
-                isMirror ? KeptFiles.Purpose.MIRROR : KeptFiles.Purpose.FIRST_COPY);
-        try (KeptFiles.Reservation room = reserve(wish, PrefixWriter.sizeBytes(header), firstPosition(header, wish))) {
+                isMirror ? KvDiskCache.Purpose.MIRROR : KvDiskCache.Purpose.FIRST_COPY);
+        try (KvDiskCache.Reservation room = reserve(wish, PrefixWriter.sizeBytes(header), firstPosition(header, wish))) {
             Path written = write(kept.temporary(PrefixWriter.UNFINISHED), header, content);
             try {
                 return take(written, room);
@@ -329,7 +329,7 @@ public final class PrefixStore {
     }
 
     /** Makes room for a file. @param first where it will begin, or 0 if that is unknown @throws IOException if it is declined */
-    KeptFiles.Reservation reserve(KeptFiles.Wish wish, long bytes, int first) throws IOException {
+    KvDiskCache.Reservation reserve(KvDiskCache.Wish wish, long bytes, int first) throws IOException {
         long diskBytes = kept.diskBytes();
         synchronized (kept) {
             Match match = match(wish.kind(), wish.prompt());
@@ -349,7 +349,7 @@ public final class PrefixStore {
     }
 
     /** Moves a finished file into its room, if it is what that was made for. */
-    Path take(Path finished, KeptFiles.Reservation room) throws IOException {
+    Path take(Path finished, KvDiskCache.Reservation room) throws IOException {
         Entry entry;
         try (PrefixFile file = PrefixFile.open(finished)) {
             entry = new Entry(finished, file.header(), file.sizeBytes(), Files.getLastModifiedTime(finished));
@@ -367,7 +367,7 @@ public final class PrefixStore {
         return place;
     }
 
-    private static int firstPosition(PrefixHeader header, KeptFiles.Wish wish) throws IOException {
+    private static int firstPosition(PrefixHeader header, KvDiskCache.Wish wish) throws IOException {
         int page = Collections.indexOfSubList(
                 wish.prompt().hashes(), header.pages().hashes());
         if (page < 0 || !header.kind().equals(wish.kind()) || !wish.layers().contains(header.layers())) {

@@ -30,12 +30,12 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
 /** Does what a coordinator asks about kept prefixes. Files travel between nodes by the piece server and the fetcher. */
@@ -47,7 +47,7 @@ public final class PrefixVerticle extends VerticleBase {
     /** Each holds the pages of its prompt in memory until it is written. */
     private static final int MOST_WRITES = 4;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
@@ -56,20 +56,20 @@ public final class PrefixVerticle extends VerticleBase {
     /** The type of the pages whose order names none. */
     private final String cache;
 
-    private Loans loans;
-    private BackupMirrors mirrors;
+    private KvFileExchange exchange;
+    private KvMirrorWriter mirrors;
     private WorkerExecutor readers;
     private WorkerExecutor writer;
-    private PageTransfers transfers;
+    private KvPageTransferHandler transfers;
     private int jobs;
 
     private int writes;
 
     /** @param isRecent whether it takes {@link KvMessage}s */
-    private record Asker(NodeId coordinator, CacheOwner owner, boolean isRecent, QuestionProgress progress) {}
+    private record Asker(NodeId coordinator, KvCacheOwner owner, boolean isRecent, KvProgressReporter progress) {}
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
-    public PrefixVerticle(Peers peers, CommandBus bus, Profile profile, ShardStore store, PrefixStore shelf) {
+    public PrefixVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ShardStore store, PrefixStore shelf) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
@@ -82,19 +82,19 @@ public final class PrefixVerticle extends VerticleBase {
     public Future<?> start() {
         readers = vertx.createSharedWorkerExecutor("prefix-read", 4, 1, TimeUnit.HOURS);
         writer = vertx.createSharedWorkerExecutor("prefix-write", 1, 1, TimeUnit.HOURS);
-        transfers = new PageTransfers(peers, readers);
-        loans = new Loans(context, peers, bus, store, shelf, readers);
-        mirrors = new BackupMirrors(vertx, shelf, cache);
+        transfers = new KvPageTransferHandler(peers, readers);
+        exchange = new KvFileExchange(context, peers, bus, store, shelf, readers);
+        mirrors = new KvMirrorWriter(vertx, shelf, cache);
         peers.onStream(StreamKind.PREFIX, stream -> stream.onFrame(frame -> serve(stream, frame)));
         // They may stem from an earlier run, in which nobody noticed the damage.
-        bus.listen(Addresses.FILE_DAMAGED, _ -> purge(_ -> true));
+        bus.listen(BusAddresses.FILE_DAMAGED, _ -> purge(_ -> true));
         return Future.succeededFuture();
     }
 
     @Override
     public Future<?> stop() {
         transfers.close();
-        return loans.endAll();
+        return exchange.endAll();
     }
 
     private static void refuse(FrameStream stream, Throwable failure) {
@@ -130,7 +130,7 @@ public final class PrefixVerticle extends VerticleBase {
             return;
         }
         jobs++;
-        var asker = new Asker(stream.peer().id(), shelf.owner(scope), scope != null, new QuestionProgress());
+        var asker = new Asker(stream.peer().id(), shelf.owner(scope), scope != null, new KvProgressReporter());
         Future<Frame> answered = Future.succeededFuture().compose(_ -> answer(frame, asker));
         if (asker.isRecent()) {
             asker.progress().tell(stream, answered);
@@ -153,16 +153,16 @@ public final class PrefixVerticle extends VerticleBase {
         Frame done = new PrefixMessage.Done().toFrame();
         return switch (question) {
             case KvMessage.MirrorBackup wish ->
-                bus.ask(Addresses.SPARE_BACKUPS, true)
+                bus.ask(BusAddresses.SPARE_BACKUPS, true)
                         .compose(backups -> mirrors.mirror(wish, backups, asker.owner(), asker.progress()))
                         .map(done);
             case KvMessage.Seed seed ->
-                bus.ask(Addresses.SPARE_BACKUPS, true)
+                bus.ask(BusAddresses.SPARE_BACKUPS, true)
                         .compose(backups ->
-                                append(seed.append(), new OwnPages(seed, kind(seed.subject()), backups, shelf), asker))
+                                append(seed.append(), new LocalKvLookup(seed, kind(seed.subject()), backups, shelf), asker))
                         .map(PageMessage::toFrame);
             case KvMessage.Renew(Hash256 root) -> {
-                loans.renew(root);
+                exchange.renew(root);
                 yield Future.succeededFuture(done);
             }
             case KvMessage.Scoped _,
@@ -177,19 +177,19 @@ public final class PrefixVerticle extends VerticleBase {
         return switch (question) {
             case PageMessage.Offer offer ->
                 sessions(offer.place(), asker.coordinator()).compose(stage -> transfers.offer(offer, stage));
-            case PageMessage.Append append -> append(append, PageTransfers.Held.NOTHING, asker);
+            case PageMessage.Append append -> append(append, KvPageTransferHandler.Held.NOTHING, asker);
             case PageMessage.Take _, PageMessage.Bytes _, PageMessage.Done _ ->
                 Future.failedFuture("that is no question");
         };
     }
 
-    private Future<PageMessage> append(PageMessage.Append wish, PageTransfers.Held held, Asker asker) {
+    private Future<PageMessage> append(PageMessage.Append wish, KvPageTransferHandler.Held held, Asker asker) {
         return sessions(wish.place(), asker.coordinator())
                 .compose(stage -> transfers.append(wish, stage, held, asker.progress()::advanced));
     }
 
     private Future<? extends PrefixMessage> answer(PrefixMessage question, Asker asker) {
-        CacheOwner owner = asker.owner();
+        KvCacheOwner owner = asker.owner();
         if (question instanceof PrefixMessage.Keep
                 || question instanceof PrefixMessage.Find
                 || question instanceof PrefixMessage.FindMade
@@ -203,11 +203,11 @@ public final class PrefixVerticle extends VerticleBase {
                         .compose(_ -> readers.executeBlocking(() -> find(find.subject(), false), false));
             case PrefixMessage.FindMade find -> readers.executeBlocking(() -> find(find.subject(), true), false);
             case PrefixMessage.Lend(var subject, LayerRange layers) ->
-                loans.lend(kind(subject), subject.pages(), layers, 0, owner);
+                exchange.lend(kind(subject), subject.pages(), layers, 0, owner);
             case PrefixMessage.LendRest(var subject, LayerRange layers, int from) ->
                 readers.executeBlocking(() -> longest(subject, layers), false)
                         .compose(length -> length > from
-                                ? loans.lend(kind(subject), subject.pages().upTo(length), layers, from, owner)
+                                ? exchange.lend(kind(subject), subject.pages().upTo(length), layers, from, owner)
                                 : Future.succeededFuture(new PrefixMessage.Done()));
             case PrefixMessage.Lacks(var subject, LayerRange layers) ->
                 readers.executeBlocking(
@@ -217,10 +217,10 @@ public final class PrefixVerticle extends VerticleBase {
                                         : shelf.continuation(kind(subject), subject.pages(), layers)),
                         false);
             case PrefixMessage.Mirror(var subject, LayerRange layers, var loan) ->
-                loans.fetch(
+                exchange.fetch(
                                 loan,
-                                new KeptFiles.Wish(
-                                        kind(subject), subject.pages(), layers, owner, KeptFiles.Purpose.MIRROR),
+                                new KvDiskCache.Wish(
+                                        kind(subject), subject.pages(), layers, owner, KvDiskCache.Purpose.MIRROR),
                                 asker.progress())
                         .onSuccess(_ -> LOG.info(
                                 "layers {}: another node's prefix of {} tokens has its second copy here",
@@ -228,7 +228,7 @@ public final class PrefixVerticle extends VerticleBase {
                                 subject.pages().positions()))
                         .map(new PrefixMessage.Done());
             case PrefixMessage.Purge purge -> purge(purge.model()::equals);
-            case PrefixMessage.Return back -> loans.end(back.piecesRoot()).map(new PrefixMessage.Done());
+            case PrefixMessage.Return back -> exchange.end(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
                 sessions(restore.place(), asker.coordinator())
                         .compose(stage -> restore(restore, stage, asker)
@@ -250,7 +250,7 @@ public final class PrefixVerticle extends VerticleBase {
 
     private Future<StageSessions> sessions(PrefixMessage.Place place, NodeId coordinator) {
         return bus.ask(
-                Addresses.STAGE_SESSIONS, new Local.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
+                BusAddresses.STAGE_SESSIONS, new Local.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
     }
 
     private PrefixMessage.Found find(PrefixMessage.Subject subject, boolean onlyMade) throws IOException {
@@ -285,14 +285,14 @@ public final class PrefixVerticle extends VerticleBase {
         LayerRange layers = stage.shared().stage().range();
         long begun = System.nanoTime();
         return Future.join(restore.loans().stream()
-                        .map(loan -> loans.fetch(
+                        .map(loan -> exchange.fetch(
                                 loan,
-                                new KeptFiles.Wish(
+                                new KvDiskCache.Wish(
                                         kind(subject),
                                         subject.pages(),
                                         layers,
                                         asker.owner(),
-                                        KeptFiles.Purpose.FIRST_COPY),
+                                        KvDiskCache.Purpose.FIRST_COPY),
                                 asker.progress()))
                         .toList())
                 .compose(_ -> onReader(() -> {
@@ -322,7 +322,7 @@ public final class PrefixVerticle extends VerticleBase {
     /** How far this node's KV backup continues what it has restored. */
     private Future<PrefixMessage> backupAfter(PrefixMessage.Restore restore, StageSessions stage) {
         PrefixMessage.Place place = restore.place();
-        return bus.ask(Addresses.SPARE_BACKUPS, true)
+        return bus.ask(BusAddresses.SPARE_BACKUPS, true)
                 .compose(backups -> readers.executeBlocking(
                         () -> new PrefixMessage.Held(backups.reach(
                                 place.pipeline(),
@@ -333,7 +333,7 @@ public final class PrefixVerticle extends VerticleBase {
     }
 
     /** The fork is made at once, because the session may end before the writer is free. */
-    private Future<?> keep(PrefixMessage.Keep keep, StageSessions stage, CacheOwner owner) {
+    private Future<?> keep(PrefixMessage.Keep keep, StageSessions stage, KvCacheOwner owner) {
         if (!shelf.admits(keep.subject().model(), stage.shared().stage().range()) || writes >= MOST_WRITES) {
             return Future.succeededFuture();
         }
@@ -351,7 +351,7 @@ public final class PrefixVerticle extends VerticleBase {
                 .onComplete(_ -> writes--);
     }
 
-    private void write(PrefixMessage.Subject subject, SharedStage stage, SequenceMemory memory, CacheOwner owner) {
+    private void write(PrefixMessage.Subject subject, SharedStage stage, SequenceMemory memory, KvCacheOwner owner) {
         LayerRange layers = stage.stage().range();
         PageHashes pages = subject.pages().upTo(memory.length());
         try {

@@ -17,10 +17,10 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Fetches;
+import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -33,14 +33,14 @@ public final class ProjectorVerticle extends VerticleBase {
     private static final int MAX_WAITING = 8;
     private static final int MAX_MESSAGE = 300;
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
     private volatile boolean stopped;
     private int waiting;
 
-    public ProjectorVerticle(Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
+    public ProjectorVerticle(PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -90,7 +90,7 @@ public final class ProjectorVerticle extends VerticleBase {
 
     private Future<Path> bring(Frame.FileEntry file) {
         if (profile.torrent().enabled()) {
-            return Fetches.whole(bus, file);
+            return AuxiliaryFileFetch.whole(bus, file);
         }
         return vertx.executeBlocking(() -> {
             store.scan(

@@ -38,17 +38,17 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Fetches;
+import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Milestone;
+import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.hub.ModelLibraries;
 import shoal.verticles.parts.PartCheck;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LookIn;
 import shoal.verticles.store.ShardStore;
@@ -63,7 +63,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private static final long PROGRESS_MILLIS = 1_000;
 
     private final Environment environment;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ShardStore store;
@@ -71,7 +71,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final List<Endpoint> bootstrap;
     private final Map<Command.LoadShard, Future<Result.ShardReady>> loading = new HashMap<>();
     /** Shards that are being fetched. */
-    private final Map<Command.LoadShard, ComingShard> coming = new HashMap<>();
+    private final Map<Command.LoadShard, DownloadingShard> coming = new HashMap<>();
     /** What each load waits for from the piece fetcher. */
     private final Map<Command.LoadShard, Local.FetchFile> fetching = new HashMap<>();
     /** Where the overlays of each running load lie. */
@@ -93,13 +93,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** One that fetches all experts before a stage is ready. */
     public ShardLoaderVerticle(
-            Environment environment, Peers endpoint, CommandBus bus, Profile profile, ShardStore store) {
+            Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store) {
         this(environment, endpoint, bus, profile, store, null);
     }
 
     public ShardLoaderVerticle(
             Environment environment,
-            Peers endpoint,
+            PeerNetwork endpoint,
             CommandBus bus,
             Profile profile,
             ShardStore store,
@@ -115,13 +115,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        bus.answerLocally(Addresses.LOAD_SHARD, this::load);
-        bus.listen(Addresses.FETCH_BEGUN, this::begun);
-        bus.listen(Addresses.FETCH_PROGRESS, this::progress);
+        bus.answerLocally(BusAddresses.LOAD_SHARD, this::load);
+        bus.listen(BusAddresses.FETCH_BEGUN, this::begun);
+        bus.listen(BusAddresses.FETCH_PROGRESS, this::progress);
 
-        bus.answerLocally(Addresses.UNLOAD_SHARD, this::unload);
-        bus.answerLocally(Addresses.UNLOAD_ALL, _ -> unloadAll());
-        bus.listen(Addresses.FILE_DAMAGED, this::damaged);
+        bus.answerLocally(BusAddresses.UNLOAD_SHARD, this::unload);
+        bus.answerLocally(BusAddresses.UNLOAD_ALL, _ -> unloadAll());
+        bus.listen(BusAddresses.FILE_DAMAGED, this::damaged);
         return Future.succeededFuture();
     }
 
@@ -133,9 +133,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
             return running;
         }
         bus.tell(
-                Addresses.MILESTONE,
+                BusAddresses.MILESTONE,
                 new Local.Reached(
-                        Milestone.LOAD_RECEIVED, "received LOAD_SHARD { shard_id: " + command.shardId() + " }"));
+                        StartupMilestone.LOAD_RECEIVED, "received LOAD_SHARD { shard_id: " + command.shardId() + " }"));
         Integer total = profile.shard().total();
         if (total != null && command.shardId() >= total) {
             return Future.failedFuture(
@@ -145,11 +145,11 @@ public final class ShardLoaderVerticle extends VerticleBase {
             withInt8Cache.add(command);
         }
         Future<Result.ShardReady> started = Future.join(dropping, withdrawing)
-                .transform(_ -> bus.ask(Addresses.LOADED, new Local.AskLoaded()))
+                .transform(_ -> bus.ask(BusAddresses.LOADED, new Local.AskLoaded()))
                 .compose(loaded -> {
                     Local.LoadedShard known = find(loaded, command);
                     return known == null
-                            ? Fetches.whole(bus, command.overlays())
+                            ? AuxiliaryFileFetch.whole(bus, command.overlays())
                                     .onSuccess(paths -> overlayFiles.put(command, paths))
                                     .compose(_ -> bring(command))
                             : pathOf(known).map(path -> ready(command, path, known.layers()));
@@ -179,7 +179,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 });
     }
 
-    private void tellProgress(ComingShard shard) {
+    private void tellProgress(DownloadingShard shard) {
         Command.ShardProgress told = shard.reports.tell(shard.command.shardId(), shard.layersReady());
         if (told != null) {
             broadcast(told);
@@ -191,7 +191,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** A stage can be given work from its first layer on: the coordinator is told at once. */
     private void tellUsable(Command.LoadShard command) {
-        ComingShard shard = coming.get(command);
+        DownloadingShard shard = coming.get(command);
         Integer layers = shard == null ? null : shard.layersReady();
         if (shard != null && layers != null) {
             Command.ShardProgress told = shard.reports.again(layers);
@@ -279,7 +279,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         if (experts == null) {
             return fetchLayers(command, hash, name, strangers);
         }
-        return new TrunkFirst(vertx, bus, store, experts)
+        return new DenseWeightsFetch(vertx, bus, store, experts)
                 .part(wish.apply(new Local.Part.Header()), command.layers())
                 .compose(trunk -> trunk == null
                         ? fetchLayers(command, hash, name, strangers)
@@ -296,7 +296,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private Future<Result.ShardReady> fetchLayers(
             Command.LoadShard command, Hash256 hash, String name, List<Endpoint> strangers) {
         Context context = vertx.getOrCreateContext();
-        var shard = new ComingShard(command, hash, name, () -> context.runOnContext(_ -> tellUsable(command)));
+        var shard = new DownloadingShard(command, hash, name, () -> context.runOnContext(_ -> tellUsable(command)));
         LOG.info("[LOAD_SHARD] Fetching shard {} (hash: {})", command.shardId(), shard.hash);
         coming.put(command, shard);
         long timer = vertx.setPeriodic(PROGRESS_MILLIS, _ -> tellProgress(shard));
@@ -332,7 +332,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return ready.future().onComplete(_ -> {
             vertx.cancelTimer(timer);
             coming.remove(command, shard);
-            bus.tell(Addresses.FETCH_WITHDRAWN, wish); // Layers that were refused would hold up the next load.
+            bus.tell(BusAddresses.FETCH_WITHDRAWN, wish); // Layers that were refused would hold up the next load.
         });
     }
 
@@ -341,7 +341,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
             return Future.failedFuture(new CommandException("Shard " + command.shardId() + " was unloaded meanwhile."));
         }
         fetching.put(command, wish);
-        return bus.ask(Addresses.FETCH, wish).onComplete(_ -> fetching.remove(command, wish));
+        return bus.ask(BusAddresses.FETCH, wish).onComplete(_ -> fetching.remove(command, wish));
     }
 
     /** A failover may have asked for the same layers meanwhile, and has the memory for them then. */
@@ -365,7 +365,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         TorrentLink link = TorrentLink.parseMagnet(text);
         if (profile.torrent().isPublic()) {
-            bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link))
+            bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link))
                     .onFailure(failure -> LOG.warn("[LOAD_SHARD] {}", failure.getMessage()));
         }
         return link.peers();
@@ -373,7 +373,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** A file that is wanted has begun to come: its layers are opened as they do, on a thread that may wait. */
     private void begun(Local.FetchBegun news) {
-        for (ComingShard shard : coming.values()) {
+        for (DownloadingShard shard : coming.values()) {
             if (!shard.hash.equals(news.wanted()) || shard.root() != null) {
                 continue;
             }
@@ -388,7 +388,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     shard.awaitWith(store.arrival(
                             news.piecesRoot(),
                             (first, count) -> bus.tell(
-                                    Addresses.FETCH_FIRST, new Local.FetchFirst(news.piecesRoot(), first, count))));
+                                    BusAddresses.FETCH_FIRST, new Local.FetchFirst(news.piecesRoot(), first, count))));
                     shard.awaitHeader();
                     Header header = readHeader(shard.command, shard.path(), shard::holds, news.piecesRoot());
                     var wish = new Local.OpenStage(
@@ -404,7 +404,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             null,
                             shard);
                     bus.ask(
-                                    Addresses.OPEN_STAGE,
+                                    BusAddresses.OPEN_STAGE,
                                     wish.with(shard.command.overlays(), overlays)
                                             .withInt8Cache(int8))
                             .onComplete(shard.opened);
@@ -517,7 +517,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             command.shardId(),
                             file.isWhole() ? null : file.heldRanges());
                     return bus.ask(
-                            Addresses.OPEN_STAGE,
+                            BusAddresses.OPEN_STAGE,
                             wish.with(command.overlays(), overlays).withInt8Cache(withInt8Cache.contains(command)));
                 })
                 .compose(opened -> readyOf(command, file, opened));
@@ -540,14 +540,14 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     LOG.info("[SHARD] ✓✓✓ SHARD {} LOADED ✓✓✓", command.shardId());
                     LOG.info("[SHARD]   Path: {}", file.path());
                     bus.tell(
-                            Addresses.MILESTONE,
+                            BusAddresses.MILESTONE,
                             new Local.Reached(
-                                    Milestone.LAYERS_LOADED,
+                                    StartupMilestone.LAYERS_LOADED,
                                     "loaded layers " + opened.layers() + " into memory (" + opened.kernels()
                                             + " kernels)"));
                     announce(command, file, header);
                     hold(command, file, header.layers());
-                    bus.tell(Addresses.STAGES_CHANGED, file.piecesRoot());
+                    bus.tell(BusAddresses.STAGES_CHANGED, file.piecesRoot());
                     return ready(command, file.path(), header.layers());
                 });
     }
@@ -614,12 +614,12 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private void announce(Command.LoadShard command, StoredFile file, Header header) {
         broadcast(new Command.ShardLoaded(command.shardId(), header.layers()));
         bus.tell(
-                Addresses.MILESTONE,
+                BusAddresses.MILESTONE,
                 new Local.Reached(
-                        Milestone.LOAD_ANNOUNCED, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
+                        StartupMilestone.LOAD_ANNOUNCED, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
         Hash256 key = DhtKeys.layers(command.overlays().identity(header.modelRoot()), header.layers());
         announced.put(new Loaded(command.overlays().identity(file.piecesRoot()), header.layers()), key);
-        bus.ask(Addresses.ANNOUNCE, new Local.Announce(key, file.piecesRoot().toBytes()))
+        bus.ask(BusAddresses.ANNOUNCE, new Local.Announce(key, file.piecesRoot().toBytes()))
                 .onFailure(failure -> LOG.debug("layers not announced: {}", failure.toString()));
     }
 
@@ -646,10 +646,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private void dropped(Local.LoadedShard shard) {
         release(shard);
-        bus.tell(Addresses.STAGES_CHANGED, shard.files().getFirst());
+        bus.tell(BusAddresses.STAGES_CHANGED, shard.files().getFirst());
         Hash256 key = announced.remove(new Loaded(shard.piecesRoot(), shard.layers()));
         if (key != null) {
-            bus.tell(Addresses.WITHDRAW, new Local.Withdraw(key));
+            bus.tell(BusAddresses.WITHDRAW, new Local.Withdraw(key));
         }
     }
 
@@ -698,9 +698,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private Future<?> withdraw(Command.LoadShard load) {
         withdrawn.add(load);
         if (fetching.get(load) instanceof Local.FetchFile wish) {
-            bus.tell(Addresses.FETCH_WITHDRAWN, wish);
+            bus.tell(BusAddresses.FETCH_WITHDRAWN, wish);
         }
-        ComingShard shard = coming.get(load);
+        DownloadingShard shard = coming.get(load);
         return Objects.requireNonNull(loading.remove(load))
                 .transform(_ ->
                         shard == null || shard.root() == null || load.urgency().isBackground()
@@ -718,11 +718,11 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** Completes with the number of closed stages. @param damage null unless their answers may be wrong */
     private Future<Integer> close(Predicate<Local.LoadedShard> which, @Nullable String damage) {
-        return bus.ask(Addresses.LOADED, new Local.AskLoaded())
+        return bus.ask(BusAddresses.LOADED, new Local.AskLoaded())
                 .compose(loaded -> Future.join(loaded.shards().stream()
                         .filter(which)
                         .map(shard -> bus.ask(
-                                        Addresses.CLOSE_STAGE,
+                                        BusAddresses.CLOSE_STAGE,
                                         new Local.CloseStage(shard.layers(), shard.piecesRoot(), damage))
                                 .onSuccess(_ -> dropped(shard)))
                         .toList()))

@@ -23,28 +23,28 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Drives the process's {@link Residency}: it carries the reports, and tells the picture to all who ask. One event loop. */
 public final class ClusterStateVerticle extends VerticleBase {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final Residency residency;
     private final CoordinatorPoller polled;
     private final Deque<Promise<Void>> looks = new ArrayDeque<>();
-    private MachineDriver<ResidencyInput, ResidencyEffect> driver;
+    private StateMachineDriver<ResidencyInput, ResidencyEffect> driver;
 
     /** @param memoryBytes what the process gives to models */
     @SuppressWarnings("NullAway.Init") // the driver needs the verticle's context
-    public ClusterStateVerticle(Peers peers, CommandBus bus, Profile profile, long memoryBytes) {
+    public ClusterStateVerticle(PeerNetwork peers, CommandBus bus, Profile profile, long memoryBytes) {
         this.peers = peers;
         this.bus = bus;
         residency = new Residency(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
@@ -53,14 +53,14 @@ public final class ClusterStateVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        driver = new MachineDriver<>(vertx, residency, new ResidencyInput.Tick(), this::carryOut);
-        bus.listen(Addresses.PICTURE_NEWS, this::feed);
-        bus.listen(Addresses.MEMORY_OFFERED, bytes -> {
+        driver = new StateMachineDriver<>(vertx, residency, new ResidencyInput.Tick(), this::carryOut);
+        bus.listen(BusAddresses.PICTURE_NEWS, this::feed);
+        bus.listen(BusAddresses.MEMORY_OFFERED, bytes -> {
             residency.offer(bytes);
             feed(new ResidencyInput.Tick());
         });
         bus.answerLocally(
-                Addresses.PICTURE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::picture)));
+                BusAddresses.PICTURE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::picture)));
         peers.onStream(
                 StreamKind.MEMBERS,
                 Frame.Residency.class::isInstance,
@@ -77,7 +77,7 @@ public final class ClusterStateVerticle extends VerticleBase {
     }
 
     private SwarmPicture picture() {
-        return residency.picture(MachineDriver.nowNanos());
+        return residency.picture(StateMachineDriver.nowNanos());
     }
 
     private Future<?> look(ResidencyInput.Look look) {
@@ -115,8 +115,8 @@ public final class ClusterStateVerticle extends VerticleBase {
         Future.succeededFuture(frame)
                 .map(told -> heard(stream.peer(), told))
                 .compose(_ -> later(() -> residency
-                        .report(MachineDriver.nowNanos())
-                        .toFrame(residency.summary(MachineDriver.nowNanos()))))
+                        .report(StateMachineDriver.nowNanos())
+                        .toFrame(residency.summary(StateMachineDriver.nowNanos()))))
                 .onSuccess(own -> stream.send(own).onSuccess(_ -> stream.end()))
                 .onFailure(failure -> stream.refuse(ErrorCode.MALFORMED, "that is no report: " + failure.getMessage()));
     }
@@ -124,9 +124,9 @@ public final class ClusterStateVerticle extends VerticleBase {
     private Report heard(PeerConnection from, Frame frame) {
         Report report = Report.of((Frame.Residency) frame);
         if (from.right() == Right.COORDINATE) {
-            bus.tell(Addresses.RUNNERS, report.runners());
+            bus.tell(BusAddresses.RUNNERS, report.runners());
             ClusterSummary summary = Report.summaryOf((Frame.Residency) frame);
-            context.runOnContext(_ -> residency.hear(from.id(), summary, MachineDriver.nowNanos()));
+            context.runOnContext(_ -> residency.hear(from.id(), summary, StateMachineDriver.nowNanos()));
         }
         feed(new ResidencyInput.Heard(from.id(), report));
         return report;
@@ -137,7 +137,7 @@ public final class ClusterStateVerticle extends VerticleBase {
             case ResidencyEffect.Exchange(NodeId with, Report report) -> call(with, peer -> exchange(peer, report));
             case ResidencyEffect.Probe(NodeId machine) -> call(machine, this::ping);
             case ResidencyEffect.AskSupply(String file) ->
-                bus.ask(Addresses.SUPPLY, file)
+                bus.ask(BusAddresses.SUPPLY, file)
                         .otherwise(Supply.AT_HAND)
                         .onSuccess(supply -> feed(new ResidencyInput.Supplied(file, supply)));
             case ResidencyEffect.Confirmed() -> looks.removeFirst().complete();
@@ -147,7 +147,7 @@ public final class ClusterStateVerticle extends VerticleBase {
                     ResidencyEffect.Keep _,
                     ResidencyEffect.Admit _,
                     ResidencyEffect.Wait _,
-                    ResidencyEffect.Refuse _ -> bus.tell(Addresses.DECISIONS, effect);
+                    ResidencyEffect.Refuse _ -> bus.tell(BusAddresses.DECISIONS, effect);
         }
     }
 

@@ -25,11 +25,11 @@ import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.Feature;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Coordinators;
+import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -46,7 +46,7 @@ final class CoordinatorPoller {
 
     private static final int MAX_MODELS_EACH = 64;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
     private final Supplier<SwarmPicture> picture;
@@ -66,7 +66,7 @@ final class CoordinatorPoller {
     private long staleNanos = System.nanoTime();
 
     CoordinatorPoller(
-            Peers peers,
+            PeerNetwork peers,
             CommandBus bus,
             Profile profile,
             Supplier<SwarmPicture> picture,
@@ -136,7 +136,7 @@ final class CoordinatorPoller {
     private Future<Set<NodeId>> coordinators() {
         SwarmPicture swarm = picture.get();
         if (lookup.isComplete() && !swarm.hasSteward()) {
-            lookup = Coordinators.listed(bus, profile.cluster().name(), peers.nodeId())
+            lookup = CoordinatorDiscovery.listed(bus, profile.cluster().name(), peers.nodeId())
                     .onSuccess(found -> {
                         found.forEach(peers::introduce);
                         listed = found.stream()

@@ -44,7 +44,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -168,7 +168,7 @@ class EarlyStageTest {
     /** What a stage says that has all layers from the beginning. */
     private List<Integer> undisturbed() throws IOException {
         var whole = new Local.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null);
-        try (var host = new StageHost(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute())) {
             host.open(whole);
             try (PipelineStage stage = pipeline(host.find(Hash256.ZERO, new LayerRange(0, LAYERS - 1)))) {
                 stage.join(Epoch.FIRST);
@@ -213,7 +213,7 @@ class EarlyStageTest {
     }
 
     /** Hears of layers, and says when none of them is used any more. */
-    private static final class Layers implements StageHost.Arriving {
+    private static final class Layers implements StageRegistry.Arriving {
         private final BlockingQueue<Stage> came = new LinkedBlockingQueue<>();
         private final CompletableFuture<String> gone = new CompletableFuture<>();
         private volatile Runnable leave = () -> {};
@@ -239,7 +239,7 @@ class EarlyStageTest {
         }
     }
 
-    private static CompletableFuture<Local.LoadedShard> open(StageHost host, Half file, Layers layers) {
+    private static CompletableFuture<Local.LoadedShard> open(StageRegistry host, Half file, Layers layers) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
@@ -254,7 +254,7 @@ class EarlyStageTest {
     @Test
     void layersThatHaveComeServeASectionToo() throws Exception {
         var layers = new Layers();
-        try (var host = new StageHost(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute())) {
             var opening = open(host, file, layers);
             layers.awaitLayers(2);
             file.comeWhole();
@@ -274,7 +274,7 @@ class EarlyStageTest {
     @Test
     void firstLayersComputeWhileLaterOnesCome() throws Exception {
         var layers = new Layers();
-        try (var host = new StageHost(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute())) {
             var opening = open(host, file, layers);
             Stage coming = layers.awaitLayers(2);
             int here = coming.layersHere();
@@ -331,7 +331,7 @@ class EarlyStageTest {
     @Test
     void whoComputesLeavesBeforeTheWeightsGo() throws Exception {
         var layers = new Layers();
-        try (var host = new StageHost(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute())) {
             var opening = open(host, file, layers);
             PipelineStage stage = pipeline(layers.awaitLayers(1));
             layers.leave = stage::close;
@@ -383,11 +383,11 @@ class EarlyStageTest {
         var heard = new LinkedBlockingQueue<Frame>();
         coordinator.onStream(StreamKind.STAGE, stream -> stream.onFrame(heard::add));
         CommandBus bus = CommandBus.install(vertx);
-        var host = new StageHost(profile.compute());
+        var host = new StageRegistry(profile.compute());
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
-        Future<Local.StageOpened> opening = bus.ask(Addresses.OPEN_STAGE, file.wish());
+        Future<Local.StageOpened> opening = bus.ask(BusAddresses.OPEN_STAGE, file.wish());
         Result.TaskAccepted accepted = await(bus.ask(
-                Addresses.EXECUTE_TASK, new Local.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
+                BusAddresses.EXECUTE_TASK, new Local.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
         assertTrue(accepted.fresh());
         assertFalse(opening.isComplete(), "it has taken work before all layers were there");
 

@@ -15,16 +15,16 @@ final class SpeedMeterTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void trialTokensAndRealOnesAreSamples(boolean isTrial, @TempDir Path folder) throws IOException {
-        try (var host = new StageHost(NodeMemoryTest.offering(2_000_000), folder)) {
+        try (var host = new StageRegistry(NodeMemoryBudgetTest.offering(2_000_000), folder)) {
             SpeedMeter meter = host.speedMeter();
             meter.measure();
-            host.open(NodeMemoryTest.tinyStage(folder));
+            host.open(NodeMemoryBudgetTest.tinyStage(folder));
             assertEquals(0, meter.samples());
 
             if (isTrial) {
                 meter.measure();
             } else {
-                meter.computed(host.find(Hash256.ZERO, NodeMemoryTest.LAYERS), 1_000_000);
+                meter.computed(host.find(Hash256.ZERO, NodeMemoryBudgetTest.LAYERS), 1_000_000);
             }
 
             assertEquals(1, meter.samples());

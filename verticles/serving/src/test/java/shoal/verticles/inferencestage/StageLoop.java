@@ -52,7 +52,7 @@ final class StageLoop implements AutoCloseable {
     boolean mayFail;
     int recoveries = 10;
     private boolean transcribes;
-    private final ArrayDeque<StagePaging.Deferral> deferrals = new ArrayDeque<>();
+    private final ArrayDeque<StageExpertPaging.Deferral> deferrals = new ArrayDeque<>();
     private final List<Stage> layers;
     ActivationType type;
     private final long stepNanos;
@@ -199,7 +199,7 @@ final class StageLoop implements AutoCloseable {
 
     /** Waits for the experts of the sequences that were set aside first, and resumes them. @return false if none was */
     boolean awaitExperts() {
-        StagePaging.Deferral first = deferrals.poll();
+        StageExpertPaging.Deferral first = deferrals.poll();
         if (first != null) {
             first.experts().join();
             first.sessions().forEach(session -> inputs.add(new Input.Resume(session)));

@@ -51,7 +51,7 @@ import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -86,14 +86,14 @@ class StageNodeTest {
     private final class Node {
         final QuicEndpoint endpoint = endpoint(Role.NODE);
         final CommandBus bus = CommandBus.install(endpoint.vertx());
-        final StageHost host = new StageHost(profile.compute());
+        final StageRegistry host = new StageRegistry(profile.compute());
         final int stage;
 
         Node(int stage) {
             this.stage = stage;
             await(endpoint.vertx().deployVerticle(new InferenceStageVerticle(endpoint, bus, profile, host)));
             await(bus.ask(
-                    Addresses.OPEN_STAGE,
+                    BusAddresses.OPEN_STAGE,
                     new Local.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(stage), 0, null)));
         }
 
@@ -114,7 +114,7 @@ class StageNodeTest {
                     senders);
             String json = EnvelopeCodec.write(new Envelope.Request("1", "test", null, task));
             return await(bus.ask(
-                    Addresses.EXECUTE_TASK,
+                    BusAddresses.EXECUTE_TASK,
                     new Local.WithCache<>(
                             (Command.ExecuteTask)
                                     EnvelopeCodec.readRequest(json).command(),
@@ -327,7 +327,7 @@ class StageNodeTest {
 
     private AuditMessage askTranscript(AuditMessage question) {
         return await(first.bus.ask(
-                Addresses.TRANSCRIPT,
+                BusAddresses.TRANSCRIPT,
                 new Local.AskTranscripts(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
     }
 
@@ -379,7 +379,7 @@ class StageNodeTest {
             }
         };
         var wish = new Local.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(1), 0, null, coming);
-        var failure = assertThrows(CompletionException.class, () -> await(first.bus.ask(Addresses.OPEN_STAGE, wish)));
+        var failure = assertThrows(CompletionException.class, () -> await(first.bus.ask(BusAddresses.OPEN_STAGE, wish)));
         assertEquals("of this test", failure.getCause().getMessage());
         assertNull(first.host.find(Hash256.ZERO, LAYERS.get(1)));
     }

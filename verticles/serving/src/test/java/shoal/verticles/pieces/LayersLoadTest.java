@@ -45,12 +45,12 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.disk.WrittenFiles;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.StoreCatalog;
@@ -64,7 +64,7 @@ class LayersLoadTest {
     private final List<Peer> peers = new ArrayList<>();
 
     /** What the node of the test has loaded. */
-    private StageHost host;
+    private StageRegistry host;
 
     @AfterEach
     void close() {
@@ -86,7 +86,7 @@ class LayersLoadTest {
         all.addAll(List.of(settings));
         var node = new Peer(directory.resolve("node"), Role.NODE, bootstrap, all.toArray(String[]::new));
         peers.add(node);
-        host = new StageHost(node.profile.compute());
+        host = new StageRegistry(node.profile.compute());
         await(node.vertx.deployVerticle(new InferenceStageVerticle(node.endpoint, node.bus, node.profile, host)));
         await(node.vertx.deployVerticle(
                 new ShardLoaderVerticle(Environment.ofProcess(), node.endpoint, node.bus, node.profile, node.store)));
@@ -95,7 +95,7 @@ class LayersLoadTest {
 
     private Result.ShardReady load(Peer node, int shardId, LayerRange layers, Hash256 hash) {
         var command = new Command.LoadShard(shardId, "stories.gguf", layers, hash);
-        return await(node.bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(command, false)));
+        return await(node.bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(command, false)));
     }
 
     @Test
@@ -118,7 +118,7 @@ class LayersLoadTest {
         assertTrue(held.heldBytes() < bytes.length / 2, held.verified().toString());
         Command.ShardProgress progress = told.poll(20, TimeUnit.SECONDS);
         assertTrue(progress != null && progress.shardId() == 7 && progress.size() < bytes.length, () -> "" + progress);
-        Local.Loaded loaded = await(node.bus.ask(Addresses.LOADED, new Local.AskLoaded()));
+        Local.Loaded loaded = await(node.bus.ask(BusAddresses.LOADED, new Local.AskLoaded()));
         assertEquals(new LayerRange(4, 6), loaded.shards().getFirst().layers());
         var catalog = StoreCatalog.open(node.root, node.store.shardsDirectory());
         awaitUsers(catalog, List.of("layers 4-6"));
@@ -126,10 +126,10 @@ class LayersLoadTest {
         load(node, 7, new LayerRange(7, 7), root); // as the file is cut later, with the same number
         assertEquals(2, host.loaded().size());
         var older = new Command.UnloadShard(7, new LayerRange(4, 6), root);
-        await(node.bus.ask(Addresses.UNLOAD_SHARD, older));
+        await(node.bus.ask(BusAddresses.UNLOAD_SHARD, older));
         awaitUsers(catalog, List.of("layers 7-7"));
         assertEquals(new LayerRange(7, 7), host.loaded().getFirst().layers());
-        assertThrows(CompletionException.class, () -> await(node.bus.ask(Addresses.UNLOAD_SHARD, older)));
+        assertThrows(CompletionException.class, () -> await(node.bus.ask(BusAddresses.UNLOAD_SHARD, older)));
 
         var wrong = assertThrows(CompletionException.class, () -> load(node, 9, new LayerRange(7, 8), root));
         assertEquals(
@@ -146,8 +146,8 @@ class LayersLoadTest {
         Peer rendezvous = rendezvous(new byte[1]); // A namesake in another folder is another file.
         var seeded = new LinkedBlockingQueue<Local.FileStored>();
         var gone = new LinkedBlockingQueue<Local.FileStored>();
-        rendezvous.bus.listen(Addresses.FILE_SEEDED, seeded::add);
-        rendezvous.bus.listen(Addresses.FILE_GONE, gone::add);
+        rendezvous.bus.listen(BusAddresses.FILE_SEEDED, seeded::add);
+        rendezvous.bus.listen(BusAddresses.FILE_GONE, gone::add);
         Peer node = node(List.of(rendezvous.endpoint.bound()));
         var tree = new MerkleTree(Pieces.of(bytes.length));
         tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
@@ -221,7 +221,7 @@ class LayersLoadTest {
         try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
             node.hint(seeder.contact());
             var command = new Command.LoadShard(3, "stories.gguf", new LayerRange(0, 7), file.piecesRoot());
-            var loading = node.bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(command, false));
+            var loading = node.bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(command, false));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);
@@ -237,7 +237,7 @@ class LayersLoadTest {
             assertEquals(1, host.loaded().size());
             assertEquals(
                     ready.path(),
-                    await(node.bus.ask(Addresses.LOAD_SHARD, new Local.WithCache<>(command, false)))
+                    await(node.bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(command, false)))
                             .path(),
                     "the file has moved since it was opened");
         }
@@ -257,7 +257,7 @@ class LayersLoadTest {
             node.hint(seeder.contact());
             var all = new LayerRange(0, 7);
             var loading = node.bus.ask(
-                    Addresses.LOAD_SHARD,
+                    BusAddresses.LOAD_SHARD,
                     new Local.WithCache<>(new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
             Command.ShardProgress half;
             do {
@@ -265,7 +265,7 @@ class LayersLoadTest {
                 assertNotNull(half);
             } while (half.layersReady() == null || half.layersReady() < 1);
 
-            await(node.bus.ask(Addresses.UNLOAD_SHARD, new Command.UnloadShard(3, all, file.piecesRoot())));
+            await(node.bus.ask(BusAddresses.UNLOAD_SHARD, new Command.UnloadShard(3, all, file.piecesRoot())));
             assertThrows(CompletionException.class, () -> await(loading));
             seeder.open();
             load(node, 0, new LayerRange(0, 5), file.piecesRoot());

@@ -99,7 +99,7 @@ class PrefixStoreTest {
                 directory.resolve("made"),
                 directory.resolve(name),
                 new Profile.Prefix(quota, 60, 16, null),
-                new CacheRules() {},
+                new KvRetentionPolicy() {},
                 warnings::add);
     }
 
@@ -129,7 +129,7 @@ class PrefixStoreTest {
         to.take(
                 cut,
                 to.reserve(
-                        new KeptFiles.Wish(kind, pages, layers, to.owner(""), KeptFiles.Purpose.MIRROR),
+                        new KvDiskCache.Wish(kind, pages, layers, to.owner(""), KvDiskCache.Purpose.MIRROR),
                         Files.size(cut),
                         0));
     }
@@ -173,7 +173,7 @@ class PrefixStoreTest {
         int[] other = PROMPT.clone();
         other[50]++;
         SequenceMemory shared =
-                own(new ShelvedPrompts(second, whole, () -> KIND, warnings::add).beginning(other, 0, () -> true));
+                own(new DiskPrefixSource(second, whole, () -> KIND, warnings::add).beginning(other, 0, () -> true));
         assertEquals(shared.shape().needsSnapshots() ? 32 : 48, shared.length());
         assertArrayEquals(logits(whole, other), logits(whole, shared, other));
         assertEquals(List.of(), second.sources(new StateKind(Hash256.ZERO, "another order", "f16"), pages));
@@ -276,7 +276,7 @@ class PrefixStoreTest {
         Stage whole = model("llama-tiny");
         PrefixStore shelf = shelf("kept", 1 << 30);
         SequenceMemory memory = read(whole, PROMPT);
-        var prompts = new ShelvedPrompts(shelf, whole, () -> KIND, warnings::add);
+        var prompts = new DiskPrefixSource(shelf, whole, () -> KIND, warnings::add);
         List<UnaryOperator<byte[]>> damages = List.of(
                 bytes -> flip(bytes, 40),
                 bytes -> flip(bytes, bytes.length / 2),

@@ -219,7 +219,7 @@ class TravellingPagesTest {
                 folder,
                 folder.resolve("kept"),
                 new Profile.Prefix(null, 60, 16, null),
-                new CacheRules() {},
+                new KvRetentionPolicy() {},
                 Assertions::fail);
         SequenceMemory memory = whole.openSequence();
         read(whole, memory, 32);
@@ -250,7 +250,7 @@ class TravellingPagesTest {
                         .map(layers -> new PageMessage.Source(
                                 new Contact(node, List.of(new Endpoint("127.0.0.1", 1))), layers, 0))
                         .toList());
-        var own = new OwnPages(
+        var own = new LocalKvLookup(
                 new KvMessage.Seed(subject, List.of(key, key), append), subject.kind("f16"), backups, disk);
 
         PageBuffer offered = buffer(whole, memory, 0, 80);
@@ -270,8 +270,8 @@ class TravellingPagesTest {
     void eachTurnIsWrittenAndMirroredOnce(@TempDir Path folder) throws IOException {
         var kind = new StateKind(Hash256.ZERO, "order", "f16");
         var settings = new Profile.Prefix(null, 60, 16, null);
-        var desk = new PrefixStore(folder, folder.resolve("desk"), settings, new CacheRules() {}, Assertions::fail);
-        var laptop = new PrefixStore(folder, folder.resolve("laptop"), settings, new CacheRules() {}, Assertions::fail);
+        var desk = new PrefixStore(folder, folder.resolve("desk"), settings, new KvRetentionPolicy() {}, Assertions::fail);
+        var laptop = new PrefixStore(folder, folder.resolve("laptop"), settings, new KvRetentionPolicy() {}, Assertions::fail);
         SequenceMemory memory = whole.openSequence();
         for (int to : List.of(32, 48, 80)) {
             int from = memory.length();

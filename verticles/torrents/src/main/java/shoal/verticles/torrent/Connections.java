@@ -12,7 +12,7 @@ import shoal.codec.base.Hash160;
 import shoal.codec.bittorrent.PeerList;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 
 /** The connections of one swarm: dialling, handshakes and bans. */
@@ -53,7 +53,7 @@ final class Connections {
     void dial() {
         int most = swarm.isClosed() ? 0 : Math.min(MAX_DIALS_AT_ONCE - dialling, network.room());
         for (Endpoint address :
-                addresses.take(most, MachineDriver.nowNanos() - (swarm.isWhole() ? SEEDING_PAUSE_NANOS : 0))) {
+                addresses.take(most, StateMachineDriver.nowNanos() - (swarm.isWhole() ? SEEDING_PAUSE_NANOS : 0))) {
             dialling++;
             network.dial(address, addresses.isUtpFirst(address)).onComplete(result -> {
                 dialling--;
@@ -123,7 +123,7 @@ final class Connections {
         if (peerId.equals(network.peerId)) {
             return "is this process";
         }
-        if (MachineDriver.nowNanos() < bannedUntil.getOrDefault(banKey(wire, peerId), Long.MIN_VALUE)) {
+        if (StateMachineDriver.nowNanos() < bannedUntil.getOrDefault(banKey(wire, peerId), Long.MIN_VALUE)) {
             return "is banned for now";
         }
         PeerSession other = sessions.get(peerId);
@@ -187,7 +187,7 @@ final class Connections {
 
     private void ended(@Nullable Endpoint address, String why, @Nullable PeerSession session) {
         if (address != null) {
-            long now = MachineDriver.nowNanos();
+            long now = StateMachineDriver.nowNanos();
             long notBefore =
                     session == null ? now : bannedUntil.getOrDefault(banKey(session.wire, session.peerId), now);
             addresses.ended(address, why, session != null && session.receivedBytes() > 0, notBefore, now);

@@ -15,7 +15,7 @@ import shoal.codec.bittorrent.HashLayers;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.torrent.spi.SharedFile;
 
 /** One file of the store, complete or partial, with the listeners for its new pieces. */
@@ -91,7 +91,7 @@ final class HeldFile implements SharedFile {
                 taker,
                 size,
                 () -> {
-                    Lease lease = Lease.of(size);
+                    PooledBuffer lease = PooledBuffer.of(size);
                     try {
                         read(offset, lease.bytes());
                         return lease.retain();

@@ -17,11 +17,11 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.RateLimit;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -92,11 +92,11 @@ final class HeldFiles {
     }
 
     /** Waits for the leecher's turn, reads on a worker, and sends. */
-    Future<Void> upload(String taker, int bytes, Callable<Lease> read, Function<ByteBuffer, Future<Void>> send) {
+    Future<Void> upload(String taker, int bytes, Callable<PooledBuffer> read, Function<ByteBuffer, Future<Void>> send) {
         Promise<Local.UploadTurn> turn = Promise.promise();
         Set<Promise<Local.UploadTurn>> turns = waiting.computeIfAbsent(taker, _ -> new HashSet<>());
         turns.add(turn);
-        bus.ask(Addresses.ASK_UPLOAD, new Local.AskUpload(taker, bytes))
+        bus.ask(BusAddresses.ASK_UPLOAD, new Local.AskUpload(taker, bytes))
                 .recover(this::withoutPieceServer)
                 .onSuccess(turn::tryComplete)
                 .onFailure(turn::tryFail);
@@ -107,7 +107,7 @@ final class HeldFiles {
                                 .compose(_ -> send.apply(lease.bytes()))
                                 .andThen(_ -> lease.release()))
                         .onSuccess(_ -> sentBytes += bytes)
-                        .andThen(_ -> bus.tell(Addresses.UPLOAD_SENT, new Local.UploadSent(given.ticket()))));
+                        .andThen(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new Local.UploadSent(given.ticket()))));
     }
 
     /** A process that only fetches has no piece server, and may still upload unless a limit is set. */
@@ -121,7 +121,7 @@ final class HeldFiles {
     void left(String taker) {
         Set<Promise<Local.UploadTurn>> turns = waiting.remove(taker);
         if (turns != null) {
-            bus.tell(Addresses.UPLOAD_LEFT, new Local.UploadLeft(taker));
+            bus.tell(BusAddresses.UPLOAD_LEFT, new Local.UploadLeft(taker));
             List.copyOf(turns).forEach(turn -> turn.tryFail("it has left"));
         }
     }

@@ -23,10 +23,10 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.hub.TorrentChoice;
 import shoal.verticles.store.Confirmation;
 import shoal.verticles.store.ShardStore;
@@ -154,7 +154,7 @@ final class LinkOpening {
                             .filter(Objects::nonNull)
                             .distinct()
                             .forEach(hash -> bus.tell(
-                                    Addresses.FILE_DESCRIBED, new Local.FileDescribed(hash, stored.metainfo())));
+                                    BusAddresses.FILE_DESCRIBED, new Local.FileDescribed(hash, stored.metainfo())));
                     return stored.metainfo().named(file.name());
                 });
     }
@@ -239,11 +239,11 @@ final class LinkOpening {
                     .onFailure(tree::tryFail);
         }
         if (info.v1Hash() != null) {
-            long until = MachineDriver.nowNanos() + TREE_TIMEOUT_NANOS;
+            long until = StateMachineDriver.nowNanos() + TREE_TIMEOUT_NANOS;
             long timer = vertx.setPeriodic(TICK_MILLIS, id -> {
                 boolean hasSource = !swarm.connections.sessions().isEmpty()
                         || !swarm.link().webSeeds().isEmpty();
-                if (hasSource && MachineDriver.nowNanos() > until && !swarm.metadata.isFetchingLayer(file.root())) {
+                if (hasSource && StateMachineDriver.nowNanos() > until && !swarm.metadata.isFetchingLayer(file.root())) {
                     vertx.cancelTimer(id);
                     LOG.info(
                             "[TORRENT] No peer gives the v2 tree of {}. Its pieces are checked by SHA-1, and the whole file by its v2 hash before it is used.",
@@ -265,7 +265,7 @@ final class LinkOpening {
                 .compose(here -> here.isPresent()
                         ? Future.succeededFuture(here.get().metainfo())
                         : bus.ask(
-                                        Addresses.FETCH,
+                                        BusAddresses.FETCH,
                                         new Local.FetchFile(
                                                 hash, name, List.of(), new Local.Part.Metadata(), size, folder))
                                 .compose(begun -> onWorker(() -> stored(hash, name)

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.bittorrent.PeerMessage;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 
 /**
  * Fetches something in chunks that only a hash of the whole can check: the info dictionary, or a piece layer. All chunks come from one
@@ -78,7 +78,7 @@ final class OnePeerFetch {
 
     /** Moves to the next peer if none is being asked, or the current one has stalled. */
     void askOn() {
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         if (peer != null && chunks.size() < count && now - heardNanos > STALL_NANOS) {
             giveUp(peer);
         }
@@ -109,7 +109,7 @@ final class OnePeerFetch {
         if (from != peer || chunk >= asked || chunks.putIfAbsent(chunk, data) != null) {
             return;
         }
-        heardNanos = MachineDriver.nowNanos();
+        heardNanos = StateMachineDriver.nowNanos();
         ask(from);
         if (chunks.size() == count) {
             var whole = new ByteWriter();
@@ -132,7 +132,7 @@ final class OnePeerFetch {
         }
         String why = "its " + subject.name() + " does not match the hash";
         swarm.network.log.warn("[TORRENT] dropped {}: {}", from, why);
-        swarm.connections.ban(from, why, MachineDriver.nowNanos() + BAN_NANOS);
+        swarm.connections.ban(from, why, StateMachineDriver.nowNanos() + BAN_NANOS);
         askOn();
     }
 
@@ -148,7 +148,7 @@ final class OnePeerFetch {
 
     private void giveUp(PeerSession from) {
         if (from == peer && chunks.size() < count) {
-            pausedUntil.put(from, MachineDriver.nowNanos() + PAUSE_NANOS);
+            pausedUntil.put(from, StateMachineDriver.nowNanos() + PAUSE_NANOS);
             peer = null;
             chunks.clear();
         }

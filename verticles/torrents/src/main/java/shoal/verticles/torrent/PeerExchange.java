@@ -10,7 +10,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.base.Throttle;
 import shoal.codec.bittorrent.PexMessage;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.Hearsay;
 
 /** Tells one peer of the swarm's other peers, and learns its own (BEP 11). */
@@ -61,7 +61,7 @@ final class PeerExchange {
     }
 
     void heard(byte[] payload) {
-        if (swarm.isPublic() && messages.allows("", MachineDriver.nowNanos())) {
+        if (swarm.isPublic() && messages.allows("", StateMachineDriver.nowNanos())) {
             PeerAddress sender = session.wire.mayBeForwarded() ? Hearsay.INTERNET : peer();
             swarm.connections.found(
                     PexMessage.parse(payload).added().stream()

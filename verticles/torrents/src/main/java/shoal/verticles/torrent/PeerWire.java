@@ -12,7 +12,7 @@ import shoal.codec.base.PeerAddress;
 import shoal.codec.bittorrent.PeerDecoder;
 import shoal.codec.bittorrent.PeerEncoder;
 import shoal.codec.bittorrent.PeerMessage;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Hearsay;
 
@@ -63,7 +63,7 @@ final class PeerWire {
     private final PeerDecoder decoder = new PeerDecoder();
 
     private final Promise<String> closed = Promise.promise();
-    private final long openedNanos = MachineDriver.nowNanos();
+    private final long openedNanos = StateMachineDriver.nowNanos();
     private ByteWriter outbox = new ByteWriter();
     private Owner owner;
     private boolean admitted;
@@ -130,7 +130,7 @@ final class PeerWire {
     }
 
     private void read(ByteBuffer bytes) {
-        heardNanos = MachineDriver.nowNanos();
+        heardNanos = StateMachineDriver.nowNanos();
         reading = true;
         try {
             decoder.feed(bytes, message -> {
@@ -198,18 +198,18 @@ final class PeerWire {
         if (isClosed()) {
             return Future.failedFuture("the connection is closed");
         }
-        sentNanos = MachineDriver.nowNanos();
+        sentNanos = StateMachineDriver.nowNanos();
         drainedNanos = unsentBytes == 0 ? sentNanos : drainedNanos;
         unsentBytes += size;
         return stream.write(bytes).andThen(_ -> {
             unsentBytes -= size;
-            drainedNanos = MachineDriver.nowNanos();
+            drainedNanos = StateMachineDriver.nowNanos();
         });
     }
 
     /** A piece has travelled, either way. */
     void used() {
-        usedNanos = MachineDriver.nowNanos();
+        usedNanos = StateMachineDriver.nowNanos();
     }
 
     boolean isIdle(long nowNanos) {

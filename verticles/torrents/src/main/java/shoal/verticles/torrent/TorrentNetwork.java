@@ -23,8 +23,8 @@ import shoal.codec.base.Hash160;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.torrent.announce.TrackerDiscovery;
 import shoal.verticles.torrent.spi.Announcement;
@@ -52,7 +52,7 @@ final class TorrentNetwork {
     final Vertx vertx;
     final Profile profile;
     final Hash160 peerId = newPeerId();
-    final PeerLog log = new PeerLog(TorrentNetwork.class);
+    final RateLimitedLog log = new RateLimitedLog(TorrentNetwork.class);
 
     /** What all wires have queued beside pieces; they keep the count. */
     long queuedBytes;
@@ -200,7 +200,7 @@ final class TorrentNetwork {
 
     /** Closes an idle wire, or else the newest of the host that is furthest beyond its share, if that is further than the newcomer's. */
     private void makeRoom(@Nullable String newcomer) {
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         int own = newcomer == null ? 0 : surplus(newcomer);
         wires.stream()
                 .filter(wire -> wire.isIdle(now))

@@ -21,8 +21,8 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.peer.ForeignSources;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.TorrentPeerSink;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Swarm;
 
@@ -49,7 +49,7 @@ final class TorrentSwarm {
     private final Map<Hash256, Local.FetchOpened> running;
 
     private final Map<Integer, Binding> bindings = new LinkedHashMap<>();
-    private final Map<ForeignSources, FileSpan> fetches = new LinkedHashMap<>();
+    private final Map<TorrentPeerSink, FileSpan> fetches = new LinkedHashMap<>();
     private final Map<Hash160, List<Announcement>> announcements = new LinkedHashMap<>();
     private final BitSet pieces = new BitSet();
     private final Promise<Void> informed = Promise.promise();
@@ -76,7 +76,7 @@ final class TorrentSwarm {
             return;
         }
         wasWhole |= announcements.isEmpty() && isWhole();
-        findMoreNanos = MachineDriver.nowNanos() + FIND_MORE_NANOS;
+        findMoreNanos = StateMachineDriver.nowNanos() + FIND_MORE_NANOS;
         link.wireHashes()
                 .forEach(hash ->
                         announcements.computeIfAbsent(hash, _ -> network.announce(new AnnouncedSwarm(this, hash))));
@@ -125,7 +125,7 @@ final class TorrentSwarm {
     /** All files that are wanted of it are bound. */
     void allBound() {
         described = true;
-        interestedUntilNanos = MachineDriver.nowNanos() + INTEREST_NANOS;
+        interestedUntilNanos = StateMachineDriver.nowNanos() + INTEREST_NANOS;
     }
 
     /** A stored file has taken the place of another, or has come back with another piece length. */
@@ -146,7 +146,7 @@ final class TorrentSwarm {
     }
 
     void fetchesChanged() {
-        Set<ForeignSources> before = Set.copyOf(fetches.keySet());
+        Set<TorrentPeerSink> before = Set.copyOf(fetches.keySet());
         fetches.clear();
         for (Binding binding : bindings.values()) {
             Local.FetchOpened fetch = running.get(binding.held.metainfo().piecesRoot());
@@ -158,23 +158,23 @@ final class TorrentSwarm {
             }
         }
         if (!before.isEmpty()) {
-            interestedUntilNanos = MachineDriver.nowNanos() + INTEREST_NANOS;
+            interestedUntilNanos = StateMachineDriver.nowNanos() + INTEREST_NANOS;
         }
         network.log.forEach(connections.sessions(), PeerSession::update);
     }
 
-    private List<ForeignSources.WebFile> webFiles(FileSpan span) {
+    private List<TorrentPeerSink.WebFile> webFiles(FileSpan span) {
         TorrentInfo info = Objects.requireNonNull(link.info());
         return info.files().stream()
                 .filter(file -> info.isFolder()
                         && file.end() > span.start()
                         && file.offset() < span.start() + span.stored().length())
-                .map(file -> new ForeignSources.WebFile(
+                .map(file -> new TorrentPeerSink.WebFile(
                         info.name() + "/" + file.path(), file.offset() - span.start(), file.length()))
                 .toList();
     }
 
-    Map<ForeignSources, FileSpan> fetches() {
+    Map<TorrentPeerSink, FileSpan> fetches() {
         return fetches;
     }
 
@@ -240,7 +240,7 @@ final class TorrentSwarm {
     }
 
     boolean wantsPieces() {
-        return !isWhole() && (!described || !fetches.isEmpty() || MachineDriver.nowNanos() < interestedUntilNanos);
+        return !isWhole() && (!described || !fetches.isEmpty() || StateMachineDriver.nowNanos() < interestedUntilNanos);
     }
 
     boolean mayBeV2() {

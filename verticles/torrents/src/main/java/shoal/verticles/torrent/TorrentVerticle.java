@@ -24,11 +24,11 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -37,7 +37,7 @@ import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.webrtc.TabGenerator;
 
 /**
- * Makes torrent clients and tabs peers of this process. It answers {@link Addresses#OPEN_TORRENT}, and lends the peers of each open
+ * Makes torrent clients and tabs peers of this process. It answers {@link BusAddresses#OPEN_TORRENT}, and lends the peers of each open
  * torrent to the piece fetcher. With {@code torrent.public} or a tracker of its own it also listens, and seeds every whole file of the
  * store; without them it only dials the peers that a link names. Deploy it after the piece server.
  */
@@ -129,22 +129,22 @@ public final class TorrentVerticle extends VerticleBase {
     }
 
     private void listen() {
-        bus.answerLocally(Addresses.OPEN_TORRENT, this::open);
-        bus.answerLocally(Addresses.LINK_OF, this::linkOf);
+        bus.answerLocally(BusAddresses.OPEN_TORRENT, this::open);
+        bus.answerLocally(BusAddresses.LINK_OF, this::linkOf);
         bus.answerLocally(
-                Addresses.TORRENT_SOURCES,
+                BusAddresses.TORRENT_SOURCES,
                 hash -> Future.succeededFuture(swarms.stream()
                         .filter(swarm -> !swarm.isWhole() && swarm.has(hash))
                         .map(TorrentSwarm::describe)
                         .filter(asked -> !asked.isEmpty())
                         .collect(Collectors.joining(", "))));
-        bus.listen(Addresses.PIECES_VERIFIED, files::verified);
-        bus.listen(Addresses.FETCH_OPENED, fetch -> {
+        bus.listen(BusAddresses.PIECES_VERIFIED, files::verified);
+        bus.listen(BusAddresses.FETCH_OPENED, fetch -> {
             fetches.put(fetch.file().piecesRoot(), fetch);
             swarms.forEach(swarm -> swarm.rebind(fetch.file().piecesRoot(), fetch.file()));
             swarms.forEach(TorrentSwarm::fetchesChanged);
         });
-        bus.listen(Addresses.FETCH_CLOSED, ended -> {
+        bus.listen(BusAddresses.FETCH_CLOSED, ended -> {
             fetches.values().removeIf(fetch -> fetch.sources() == ended.sources());
             Metainfo confirmed = ended.confirmed();
             if (confirmed != null) {
@@ -167,7 +167,7 @@ public final class TorrentVerticle extends VerticleBase {
     }
 
     private void tick() {
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         network.tick(now);
         network.log.forEach(swarms, swarm -> swarm.tick(now));
         sentBytes = files.sentBytes();
@@ -244,8 +244,8 @@ public final class TorrentVerticle extends VerticleBase {
         stored.stream()
                 .filter(StoredFile::isWhole)
                 .forEach(file -> seed(file.metainfo().infoHash().hash()));
-        bus.listen(Addresses.FILE_SEEDED, file -> seed(file.infoHash()));
-        bus.listen(Addresses.FILE_GONE, file -> {
+        bus.listen(BusAddresses.FILE_SEEDED, file -> seed(file.infoHash()));
+        bus.listen(BusAddresses.FILE_GONE, file -> {
             Future<List<TorrentSwarm>> gone = seeded.remove(file.infoHash());
             files.forget(file.piecesRoot());
             if (gone != null) {

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.torrent.mainline.MainlineDiscovery;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Dialer;
@@ -69,7 +69,7 @@ final class UdpTransports implements Dialer {
         if (closed) {
             throw new IOException("this process stops");
         }
-        if (listening != null && (!onLoopback || targets.stream().allMatch(Reach::namesThisMachine))) {
+        if (listening != null && (!onLoopback || targets.stream().allMatch(AddressScopes::namesThisMachine))) {
             return listening;
         }
         if (outward == null) {

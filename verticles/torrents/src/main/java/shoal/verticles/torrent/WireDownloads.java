@@ -9,8 +9,8 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.bittorrent.FileSpan;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.codec.bittorrent.PeerMessage.Block;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.peer.ForeignSources;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.TorrentPeerSink;
 
 /** The requests to one peer, of all files together: it keeps to the peer's queue length, and hands each block to the source that asked. */
 final class WireDownloads {
@@ -23,7 +23,7 @@ final class WireDownloads {
 
     private final TorrentSwarm swarm;
     private final PeerSession session;
-    private final Map<ForeignSources, WireSource> sources = new LinkedHashMap<>();
+    private final Map<TorrentPeerSink, WireSource> sources = new LinkedHashMap<>();
     /** Blocks that were cancelled may still come. */
     private long unaskedAllowed = UNASKED_BLOCKS_ALLOWED;
 
@@ -37,8 +37,8 @@ final class WireDownloads {
 
     /** Joins the fetches that run and leaves those that have ended; leaves all while the peer gives nothing. */
     void update(boolean gives, BitSet has) {
-        boolean usable = gives && MachineDriver.nowNanos() >= pausedUntilNanos;
-        Map<ForeignSources, FileSpan> wanted = usable ? swarm.fetches() : Map.of();
+        boolean usable = gives && StateMachineDriver.nowNanos() >= pausedUntilNanos;
+        Map<TorrentPeerSink, FileSpan> wanted = usable ? swarm.fetches() : Map.of();
         List.copyOf(sources.keySet()).stream()
                 .filter(fetch -> !wanted.containsKey(fetch))
                 .forEach(this::leave);
@@ -46,7 +46,7 @@ final class WireDownloads {
                 sources.computeIfAbsent(fetch, _ -> new WireSource(swarm, session, this, fetch, span, has)));
     }
 
-    private void leave(ForeignSources fetch) {
+    private void leave(TorrentPeerSink fetch) {
         Objects.requireNonNull(sources.remove(fetch)).end();
     }
 
@@ -74,7 +74,7 @@ final class WireDownloads {
     /** A piece must come whole from one peer, so all that this one owes goes to others, and it is asked again after a pause. */
     void rejected(Block block) {
         if (sources.values().stream().anyMatch(source -> source.owes(block))) {
-            pausedUntilNanos = MachineDriver.nowNanos() + REJECTED_PAUSE_NANOS;
+            pausedUntilNanos = StateMachineDriver.nowNanos() + REJECTED_PAUSE_NANOS;
             List.copyOf(sources.keySet()).forEach(this::leave);
         }
     }

@@ -16,13 +16,13 @@ import shoal.codec.bittorrent.FileSpan;
 import shoal.codec.bittorrent.PeerMessage;
 import shoal.codec.bittorrent.PeerMessage.Block;
 import shoal.codec.metainfo.Pieces;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.peer.ForeignPeer;
-import shoal.verticles.peer.ForeignSources;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.TorrentPeer;
+import shoal.verticles.peer.TorrentPeerSink;
+import shoal.verticles.peer.PooledBuffer;
 
 /** One peer as a source of one fetch: it cuts the fetch's long requests into blocks, and gathers the answers into runs again. */
-final class WireSource implements ForeignPeer {
+final class WireSource implements TorrentPeer {
     /** The smallest part of a large piece that is delivered. */
     private static final int MAX_UNIT_BYTES = 64 * 1024;
 
@@ -37,7 +37,7 @@ final class WireSource implements ForeignPeer {
     private final TorrentSwarm swarm;
     private final PeerSession session;
     private final WireDownloads downloads;
-    private final ForeignSources fetch;
+    private final TorrentPeerSink fetch;
     private final Context context;
     private final String name;
     private final int unitBytes;
@@ -45,7 +45,7 @@ final class WireSource implements ForeignPeer {
     private final SequencedMap<Block, Run> waiting = new LinkedHashMap<>();
     private final Map<Block, Run> asked = new HashMap<>();
     private final Set<Run> touched = new LinkedHashSet<>();
-    private long deliveredNanos = MachineDriver.nowNanos();
+    private long deliveredNanos = StateMachineDriver.nowNanos();
     private boolean over;
 
     /** One request of the fetch. Its bytes lie in one piece of memory, so that the store writes neighbouring pieces at once. */
@@ -56,7 +56,7 @@ final class WireSource implements ForeignPeer {
         final BitSet whole = new BitSet();
         int openBlocks;
 
-        @Nullable Lease memory;
+        @Nullable PooledBuffer memory;
 
         Run(long offset, int size) {
             this.offset = offset;
@@ -66,7 +66,7 @@ final class WireSource implements ForeignPeer {
         }
 
         void put(int at, ByteBuffer data) {
-            memory = memory == null ? Lease.of(size) : memory;
+            memory = memory == null ? PooledBuffer.of(size) : memory;
             memory.bytes().put(at, data, data.position(), data.remaining());
             missingBytes[at / unitBytes] -= data.remaining();
             whole.set(at / unitBytes, missingBytes[at / unitBytes] == 0);
@@ -85,7 +85,7 @@ final class WireSource implements ForeignPeer {
             }
             for (int first = ready.nextSetBit(0); first >= 0 && memory != null; ) {
                 int end = ready.nextClearBit(first);
-                deliveredNanos = MachineDriver.nowNanos();
+                deliveredNanos = StateMachineDriver.nowNanos();
                 ByteBuffer data =
                         memory.bytes().slice(first * unitBytes, Math.min(size, end * unitBytes) - first * unitBytes);
                 fetch.arrived(
@@ -108,7 +108,7 @@ final class WireSource implements ForeignPeer {
             TorrentSwarm swarm,
             PeerSession session,
             WireDownloads downloads,
-            ForeignSources fetch,
+            TorrentPeerSink fetch,
             FileSpan span,
             BitSet peerHas) {
         this.swarm = swarm;
@@ -221,7 +221,7 @@ final class WireSource implements ForeignPeer {
     void deliver() {
         if (!touched.isEmpty()) {
             session.wire.used();
-            boolean parts = MachineDriver.nowNanos() - deliveredNanos > TIMEOUT_NANOS;
+            boolean parts = StateMachineDriver.nowNanos() - deliveredNanos > TIMEOUT_NANOS;
             touched.removeIf(run -> run.deliver(parts));
         }
     }

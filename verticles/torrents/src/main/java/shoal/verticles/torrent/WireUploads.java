@@ -13,8 +13,8 @@ import shoal.codec.bittorrent.PeerMessage;
 import shoal.codec.bittorrent.PeerMessage.Block;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentInfo;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.peer.Lease;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.PooledBuffer;
 
 /** One peer's requests. They are read from the store in batches, each when its turn has come under the upload limits. */
 final class WireUploads {
@@ -82,7 +82,7 @@ final class WireUploads {
             owedHashes--;
             wire.send(answer);
             heldUntilNanos = answer instanceof PeerMessage.Hashes && layerGoesOnAfter(range)
-                    ? MachineDriver.nowNanos() + NEXT_HASHES_NANOS
+                    ? StateMachineDriver.nowNanos() + NEXT_HASHES_NANOS
                     : Long.MIN_VALUE;
             pump();
         });
@@ -96,7 +96,7 @@ final class WireUploads {
     }
 
     void pump() {
-        if (owedHashes > 0 || MachineDriver.nowNanos() < heldUntilNanos) {
+        if (owedHashes > 0 || StateMachineDriver.nowNanos() < heldUntilNanos) {
             return;
         }
         while (batches < BATCHES_AT_ONCE && !queue.isEmpty() && !wire.isClosed()) {
@@ -129,9 +129,9 @@ final class WireUploads {
     }
 
     /** Reads the blocks as messages, adjacent ones in one call. It runs on a worker. */
-    private static Lease read(TorrentSwarm.Binding holder, List<Block> blocks, int bytes) throws IOException {
-        Lease messages = Lease.of(bytes + blocks.size() * PeerEncoder.PIECE_HEAD_BYTES);
-        Lease run = Lease.of(bytes);
+    private static PooledBuffer read(TorrentSwarm.Binding holder, List<Block> blocks, int bytes) throws IOException {
+        PooledBuffer messages = PooledBuffer.of(bytes + blocks.size() * PeerEncoder.PIECE_HEAD_BYTES);
+        PooledBuffer run = PooledBuffer.of(bytes);
         try {
             ByteBuffer out = messages.bytes();
             for (int first = 0; first < blocks.size(); ) {

@@ -37,7 +37,7 @@ import shoal.codec.tracker.Tracker;
 import shoal.codec.tracker.TrackerQuery;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.torrent.tcp.Hangup;
 
@@ -71,7 +71,7 @@ public final class TrackerVerticle extends VerticleBase {
     private final Map<Tracker.Client, Consumer<Tracker.Effect>> clients = new HashMap<>();
 
     @SuppressWarnings("NullAway.Init")
-    private MachineDriver<Tracker.Input, Tracker.Effect> tracker;
+    private StateMachineDriver<Tracker.Input, Tracker.Effect> tracker;
 
     private long nextClient;
     private volatile int port;
@@ -113,7 +113,7 @@ public final class TrackerVerticle extends VerticleBase {
                 settings.peersPerAddress(),
                 settings.offers(),
                 TimeUnit.SECONDS.toNanos(settings.intervalSeconds()));
-        tracker = new MachineDriver<>(
+        tracker = new StateMachineDriver<>(
                 vertx,
                 new Tracker(limits, new SplittableRandom(random.nextLong())),
                 new Tracker.Tick(),
@@ -312,7 +312,7 @@ public final class TrackerVerticle extends VerticleBase {
     }
 
     private void checkRate(Tracker.Client client) {
-        if (!client.own() && !rate.allows(client.address().subscriber(), MachineDriver.nowNanos())) {
+        if (!client.own() && !rate.allows(client.address().subscriber(), StateMachineDriver.nowNanos())) {
             throw new MalformedException(
                     "this address sends more than " + settings.messagesPerSecond() + " messages a second; slow down");
         }
@@ -320,7 +320,7 @@ public final class TrackerVerticle extends VerticleBase {
 
     /** A browser hides the answer to a failed handshake from the page, so the log has it too. */
     private void refuse(HttpServerRequest request, int status, String reason) {
-        if (warnings.allows("", MachineDriver.nowNanos())) {
+        if (warnings.allows("", StateMachineDriver.nowNanos())) {
             LOG.warn("the tracker refused a client: {}", reason);
         }
         request.response()

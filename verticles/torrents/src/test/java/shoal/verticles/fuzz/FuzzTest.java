@@ -58,7 +58,7 @@ class FuzzTest {
             "shoal.verticles.lan.Datagrams",
             "shoal.verticles.lan.Deadline",
             "shoal.verticles.lan.RouterFuzz",
-            "shoal.verticles.driver.PeerLog",
+            "shoal.verticles.driver.RateLimitedLog",
             "shoal.codec.base.Throttle");
 
     /** Jazzer takes ten seconds to start, so the short run has all targets in one. */

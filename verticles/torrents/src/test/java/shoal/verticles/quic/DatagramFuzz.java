@@ -16,7 +16,7 @@ import shoal.verticles.fuzz.Fuzzed;
 /** The datagrams that a relay's port takes, by UDP and through a tunnel. All that it answers goes to a socket of this class. */
 public final class DatagramFuzz implements Fuzzed {
     private final Homes homes = new Homes();
-    private final Routing routing = homes.relay().routing();
+    private final NatTraversal routing = homes.relay().routing();
     private final DatagramSocket sender = new DatagramSocket(0, InetAddress.getLoopbackAddress());
 
     public DatagramFuzz() throws IOException {}

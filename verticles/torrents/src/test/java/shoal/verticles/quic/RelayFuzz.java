@@ -28,7 +28,7 @@ public final class RelayFuzz implements Fuzzed {
     private final DatagramSocket sender = new DatagramSocket(0, InetAddress.getLoopbackAddress());
     private final Frame.RelayRegistered registered;
     private final Mark own;
-    private final Seal seal;
+    private final DatagramMac seal;
     private long counter;
 
     public RelayFuzz() throws IOException {
@@ -40,7 +40,7 @@ public final class RelayFuzz implements Fuzzed {
         });
         registered = (Frame.RelayRegistered) Homes.await(answer.future());
         own = Mark.of(node.routing().id(), Hash256.ZERO);
-        seal = new Seal(registered.key());
+        seal = new DatagramMac(registered.key());
     }
 
     @Override

@@ -44,9 +44,9 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.peer.ForeignSources;
+import shoal.verticles.peer.TorrentPeerSink;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.ShardStore;
 
@@ -187,8 +187,8 @@ class StrangersTest {
     void oneReadJoinsAFetchOnce() throws Exception {
         inSwarm(16, () -> {
             var joins = new AtomicInteger();
-            var fetch = (ForeignSources) Proxy.newProxyInstance(
-                    ForeignSources.class.getClassLoader(), new Class<?>[] {ForeignSources.class}, (_, method, _) -> {
+            var fetch = (TorrentPeerSink) Proxy.newProxyInstance(
+                    TorrentPeerSink.class.getClassLoader(), new Class<?>[] {TorrentPeerSink.class}, (_, method, _) -> {
                         joins.addAndGet(method.getName().equals("joined") ? 1 : 0);
                         return method.getName().equals("hashCode") ? 0 : null;
                     });
@@ -314,7 +314,7 @@ class StrangersTest {
             MemoryStream next = greeted("192.0.2.2");
             say(next, offer);
             next.written.clear();
-            swarm.tick(MachineDriver.nowNanos() + 21_000_000_000L);
+            swarm.tick(StateMachineDriver.nowNanos() + 21_000_000_000L);
             say(next); // A read sends what waits.
             assertEquals(1, next.written.size());
             assertTrue(StandardCharsets.ISO_8859_1

@@ -14,7 +14,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -77,11 +77,11 @@ public final class TorrentNode implements AutoCloseable {
     }
 
     public List<Metainfo> open(TorrentLink link) {
-        return await(bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
+        return await(bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
     }
 
     public Future<Local.FileFetched> begin(Metainfo file) {
-        return bus.ask(Addresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of()));
+        return bus.ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of()));
     }
 
     /** Fetches the first file of a link. */

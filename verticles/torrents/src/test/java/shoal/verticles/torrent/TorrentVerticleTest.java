@@ -55,7 +55,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.FileHasher;
@@ -105,7 +105,7 @@ class TorrentVerticleTest {
 
     private TorrentNode seeder(String... settings) throws IOException {
         TorrentNode seeder = closing(new TorrentNode(directory.resolve("seeder"), List.of(file), List.of(), settings));
-        await(seeder.bus.ask(Addresses.LINK_OF, metainfo.piecesRoot()));
+        await(seeder.bus.ask(BusAddresses.LINK_OF, metainfo.piecesRoot()));
         return seeder;
     }
 
@@ -249,7 +249,7 @@ class TorrentVerticleTest {
                         : message);
         TorrentNode taker = node();
         Future<List<Metainfo>> first =
-                taker.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(bare(torrents.v1(), liar.address())));
+                taker.bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(bare(torrents.v1(), liar.address())));
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": " + words);
         taker.open(bare(torrents.v1(), client(torrents.v1()).address()));
         assertArrived(await(taker.begin(await(first).getFirst())));
@@ -261,11 +261,11 @@ class TorrentVerticleTest {
         Metainfo unnamed = new FileHasher(BlockHasher.plain()).hash(pulled);
         TorrentNode seeder = closing(
                 new TorrentNode(directory.resolve("seeder"), List.of(pulled, file), List.of(), "torrent.public=true"));
-        await(seeder.bus.ask(Addresses.LINK_OF, metainfo.piecesRoot()));
+        await(seeder.bus.ask(BusAddresses.LINK_OF, metainfo.piecesRoot()));
         TorrentLink link = KnownTorrents.Variants.of(unnamed, FileHasher.sha1s(pulled, unnamed.pieces()))
                 .hybrid();
 
-        assertTrue(failure(() -> await(seeder.bus.ask(Addresses.LINK_OF, unnamed.piecesRoot())))
+        assertTrue(failure(() -> await(seeder.bus.ask(BusAddresses.LINK_OF, unnamed.piecesRoot())))
                 .contains("only the models"));
         try (var caller = new Socket(InetAddress.getLoopbackAddress(), seeder.torrents.port())) {
             caller.getOutputStream()

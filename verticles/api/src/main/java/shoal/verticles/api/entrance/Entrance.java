@@ -21,18 +21,18 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.AllowedOrigins;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.lan.NameResponder;
 import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Drives the {@link EntrancePlanner}: opens its listeners, gets its certificates, and answers for its names. One event loop. */
 public final class Entrance implements AllowedOrigins {
@@ -42,7 +42,7 @@ public final class Entrance implements AllowedOrigins {
     public record Machine(SwarmBook book, Callable<InetAddress> address) {}
 
     private final Vertx vertx;
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
     private final ServerKeys keys;
@@ -59,10 +59,10 @@ public final class Entrance implements AllowedOrigins {
     private @Nullable NameResponder responder;
 
     @SuppressWarnings("NullAway.Init")
-    private MachineDriver<EntranceInput, EntranceEffect> driver;
+    private StateMachineDriver<EntranceInput, EntranceEffect> driver;
 
     /** @param machine null for a role, which has no people */
-    public Entrance(Peers peers, CommandBus bus, Profile profile, ServerKeys keys, @Nullable Machine machine) {
+    public Entrance(PeerNetwork peers, CommandBus bus, Profile profile, ServerKeys keys, @Nullable Machine machine) {
         vertx = peers.vertx();
         this.peers = peers;
         this.bus = bus;
@@ -83,7 +83,7 @@ public final class Entrance implements AllowedOrigins {
     /** @param plainPort on which {@code api.host} serves that router already */
     public Future<?> start(Handler<HttpServerRequest> router, AnonymousConnectionLimiter visitors, int plainPort) {
         var planner = new EntrancePlanner(profile, plainPort, machine != null, this::facts);
-        driver = new MachineDriver<>(vertx, planner, new EntranceInput.Tick(), this::carryOut);
+        driver = new StateMachineDriver<>(vertx, planner, new EntranceInput.Tick(), this::carryOut);
         listeners = new Listeners(visitors, router, keys);
         Context loop = vertx.getOrCreateContext();
         Runnable wake = () -> loop.runOnContext(_ -> wake());
@@ -94,9 +94,9 @@ public final class Entrance implements AllowedOrigins {
             otherPages = others;
             book().onChange(wake);
             book().people().onChange(wake);
-            bus.answerLocally(Addresses.ENTRANCE_ORDER, order -> others.answer(order, wish -> grant(order, wish)));
+            bus.answerLocally(BusAddresses.ENTRANCE_ORDER, order -> others.answer(order, wish -> grant(order, wish)));
         }
-        bus.answerLocally(Addresses.ENTRANCE, makesAuthority -> ask(new EntranceInput.Settle(makesAuthority)));
+        bus.answerLocally(BusAddresses.ENTRANCE, makesAuthority -> ask(new EntranceInput.Settle(makesAuthority)));
         return ask(new EntranceInput.Settle(false));
     }
 

@@ -5,7 +5,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.AddressScopes;
 
 /**
  * The address at which a machine with people serves its page.
@@ -37,12 +37,12 @@ record LanAddress(@Nullable InetAddress address, @Nullable String whyNot, boolea
         if (own.isLoopbackAddress()) {
             return not("This machine is in no network. Its page opens there once it is.");
         }
-        if (api.isLoopbackAddress() && !Reach.isPrivate(own)) {
+        if (api.isLoopbackAddress() && !AddressScopes.isPrivate(own)) {
             return not(own.getHostAddress() + " is no address of a home network, so the page stays closed there."
                     + " To open it, set api.host to that address.");
         }
         return new LanAddress(
-                own, null, profile.api().lan() && !isHidden && own instanceof Inet4Address && Reach.isPrivate(own));
+                own, null, profile.api().lan() && !isHidden && own instanceof Inet4Address && AddressScopes.isPrivate(own));
     }
 
     /** Empty if there is none. */

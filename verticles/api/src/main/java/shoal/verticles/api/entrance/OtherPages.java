@@ -19,22 +19,22 @@ import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.AddressScopes;
 
 /** Reads the other members' {@link PageCard}s, and carries wishes for certificates to the administrators. One event loop. */
 final class OtherPages {
     private static final Logger LOG = LoggerFactory.getLogger(OtherPages.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final SwarmBook book;
     private final Runnable onNews;
@@ -45,7 +45,7 @@ final class OtherPages {
 
     private PageCard own = PageCard.CLOSED;
 
-    OtherPages(Peers peers, CommandBus bus, SwarmBook book, Runnable onNews) {
+    OtherPages(PeerNetwork peers, CommandBus bus, SwarmBook book, Runnable onNews) {
         this.peers = peers;
         this.book = book;
         this.onNews = onNews;
@@ -96,7 +96,7 @@ final class OtherPages {
         book.cards().put(book.machine(), card.toOrder(null, null));
         return Future.join(withPage()
                         .filter(id -> !id.equals(book.machine()) && (isNews || failed.contains(id)))
-                        .map(id -> bus.ask(Addresses.EXCHANGE_RECORDS, id).onSuccess(_ -> failed.remove(id)))
+                        .map(id -> bus.ask(BusAddresses.EXCHANGE_RECORDS, id).onSuccess(_ -> failed.remove(id)))
                         .toList())
                 .transform(_ -> read());
     }
@@ -112,7 +112,7 @@ final class OtherPages {
                     && !peer.id().equals(book.machine())
                     && book.cards().of(peer.id()) instanceof MemberOrder.Entrance told) {
                 boolean isNear = peer.way().isDirect()
-                        && (Reach.isLoopback(peer.remote())
+                        && (AddressScopes.isLoopback(peer.remote())
                                 || peer.remote().host().equals(told.address()));
                 PageCard card = isNear ? PageCard.of(told) : PageCard.of(told).fromAfar();
                 if (!card.equals(cards.put(peer.id(), card))) {

@@ -27,7 +27,7 @@ import shoal.verticles.document.DocumentFault;
 import shoal.verticles.document.DocumentReader;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
-import shoal.verticles.driver.UserTurns;
+import shoal.verticles.driver.FairWorkerQueue;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Reads the files of requests, and remembers their text, since a conversation sends them again at each turn. One event loop. */
@@ -69,7 +69,7 @@ public final class AttachmentTextCache {
     private final ClusterStateView clusterView;
     private final RequestQueues queues;
     private final WorkerExecutor readers;
-    private final UserTurns turns = new UserTurns(1);
+    private final FairWorkerQueue turns = new FairWorkerQueue(1);
     private final LinkedHashMap<Key, Document> kept = new LinkedHashMap<>(16, 0.75f, true);
     private long keptChars;
 

@@ -28,7 +28,7 @@ import shoal.verticles.api.routing.BackgroundRequester;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.Requester;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -118,7 +118,7 @@ public final class GenerationService {
         return bodies.onWorker(request, reader)
                 .compose(wish -> models.here()
                         .require(model)
-                        .ask(Addresses.TOKENIZE, wish.by(models.clusterView().user(request))));
+                        .ask(BusAddresses.TOKENIZE, wish.by(models.clusterView().user(request))));
     }
 
     /**
@@ -172,7 +172,7 @@ public final class GenerationService {
                 if (own.duty().takesRequests() && models.here().of(own.file()) instanceof CommandBus bus) {
                     adopted = adopted.compose(done -> done
                             ? Future.succeededFuture(true)
-                            : bus.ask(Addresses.JOURNAL, new Local.AskJournal(id, user))
+                            : bus.ask(BusAddresses.JOURNAL, new Local.AskJournal(id, user))
                                     .compose(found -> found.begun() instanceof Frame.JournalBegun begun
                                             ? goOn(swarm.model(own.file()), id, begun, forms)
                                                     .map(true)

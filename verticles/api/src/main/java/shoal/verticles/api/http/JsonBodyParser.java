@@ -11,7 +11,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.JsonFault;
-import shoal.verticles.driver.UserTurns;
+import shoal.verticles.driver.FairWorkerQueue;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
@@ -46,7 +46,7 @@ public final class JsonBodyParser {
 
     private final WorkerExecutor readers;
 
-    private final UserTurns turns = new UserTurns(READERS);
+    private final FairWorkerQueue turns = new FairWorkerQueue(READERS);
     private final Function<RoutingContext, String> users;
 
     /** @param users names who a request is from; they take turns */

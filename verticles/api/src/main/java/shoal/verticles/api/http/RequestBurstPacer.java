@@ -4,7 +4,7 @@ import io.vertx.core.Handler;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
-import shoal.verticles.driver.UserTurns;
+import shoal.verticles.driver.FairWorkerQueue;
 
 /**
  * Routes a burst of requests with bodies a few at a time. Netty hands over all that have arrived in one go, and a question for the health,
@@ -16,7 +16,7 @@ public final class RequestBurstPacer implements Handler<HttpServerRequest> {
 
     private final Vertx vertx;
     private final Handler<HttpServerRequest> router;
-    private final UserTurns turns = new UserTurns(AT_ONCE);
+    private final FairWorkerQueue turns = new FairWorkerQueue(AT_ONCE);
 
     public RequestBurstPacer(Vertx vertx, Handler<HttpServerRequest> router) {
         this.vertx = vertx;

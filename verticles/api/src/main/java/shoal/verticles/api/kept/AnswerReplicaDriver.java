@@ -19,7 +19,7 @@ import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.codec.internal.kept.AnswerReplicaEffect;
 import shoal.codec.internal.kept.AnswerReplicaInput;
 import shoal.verticles.driver.EffectLoop;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives the {@link AnswerReplica} of each answer on the shelf. One event loop. */
 final class AnswerReplicaDriver {
@@ -47,7 +47,7 @@ final class AnswerReplicaDriver {
     /** @param first makes a writer, a copy or a stopped answer of it @throws ApiException if the shelf has no room */
     void add(KeptAnswer answer, AnswerReplicaInput first) {
         // The shelf must know the answer's size and state, but no effect may run before it has agreed.
-        List<AnswerReplicaEffect> effects = answer.replica.handle(first, MachineDriver.nowNanos());
+        List<AnswerReplicaEffect> effects = answer.replica.handle(first, StateMachineDriver.nowNanos());
         shelf.add(answer);
         if (shelf.holds(answer)) {
             var driver = new Driver(answer);
@@ -95,7 +95,7 @@ final class AnswerReplicaDriver {
         }
     }
 
-    /** A {@link MachineDriver} would defer the inputs of HTTP requests, each of which has a context of its own. */
+    /** A {@link StateMachineDriver} would defer the inputs of HTTP requests, each of which has a context of its own. */
     private final class Driver {
         private final KeptAnswer answer;
         private final EffectLoop<AnswerReplicaInput, AnswerReplicaEffect> loop;
@@ -123,7 +123,7 @@ final class AnswerReplicaDriver {
                 vertx.cancelTimer(timer);
                 timerNanos = deadline;
                 long millis =
-                        Duration.ofNanos(deadline - MachineDriver.nowNanos()).toMillis();
+                        Duration.ofNanos(deadline - StateMachineDriver.nowNanos()).toMillis();
                 timer = vertx.setTimer(Math.max(0, millis) + 1, _ -> {
                     timerNanos = Long.MAX_VALUE;
                     feed(new AnswerReplicaInput.Tick());

@@ -31,8 +31,8 @@ import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.trace.Tracer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -60,7 +60,7 @@ public final class KeptAnswerRoutes {
     private final KeptAnswerStore shelf;
 
     public KeptAnswerRoutes(
-            Peers peers,
+            PeerNetwork peers,
             String cluster,
             OpenAiRoutes completions,
             JsonBodyParser bodies,
@@ -85,7 +85,7 @@ public final class KeptAnswerRoutes {
         router.post(PATH + ":id/stop").handler(this::stop);
         router.post(PATH + ":id/copy").handler(this::copy);
         vertx.setPeriodic(keepAlive.toMillis(), _ -> {
-            shelf.tidy(MachineDriver.nowNanos());
+            shelf.tidy(StateMachineDriver.nowNanos());
             shelf.all().forEach(KeptAnswer::keepAlive);
         });
     }

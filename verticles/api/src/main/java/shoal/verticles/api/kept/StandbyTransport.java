@@ -17,10 +17,10 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Carries messages about kept answers to the machines that may coordinate, and so may see text. */
-record StandbyTransport(Peers peers, String cluster, ClusterStateView clusterView) {
+record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clusterView) {
     /** Calls the listener for each standby that connects. */
     void onConnect(Consumer<NodeId> listener) {
         peers.onPeer(peer -> {

@@ -15,9 +15,9 @@ import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.RoutePermissions;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.ModelOrder;
+import shoal.verticles.bus.ModelChangeRequest;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.progress.Progress;
@@ -34,22 +34,22 @@ public record ModelAdminRoutes(
         router.post("/api/pull").handler(changing(this::pull));
         router.post("/api/create").handler(changing(this::create));
         router.post("/api/copy")
-                .handler(changing((request, body) -> order(new ModelOrder.Copy(
+                .handler(changing((request, body) -> order(new ModelChangeRequest.Copy(
                                 name(body, "destination"),
                                 name(body, "source"),
                                 preset -> preset,
-                                ModelOrder.OverlayNames.NONE))
+                                ModelChangeRequest.OverlayNames.NONE))
                         .compose(_ -> request.end())));
         router.delete("/api/delete")
                 .handler(BodyHandler.create(false).setBodyLimit(JsonBodyParser.MAX_BYTES))
                 .handler(changing((request, body) -> order(
-                                new ModelOrder.Delete(name(body, "model"), RequestFields.flag(body, "sources_only")))
+                                new ModelChangeRequest.Delete(name(body, "model"), RequestFields.flag(body, "sources_only")))
                         .compose(_ -> request.end())));
         router.route("/api/blobs/*").handler(_ -> {
             throw ApiException.notFound(Modelfile.NO_FILES);
         });
         router.get("/v1/shoal/models")
-                .handler(request -> ask(Addresses.LIST_MODELS, rights.is(RoutePermissions.Caller.MANAGER, request))
+                .handler(request -> ask(BusAddresses.LIST_MODELS, rights.is(RoutePermissions.Caller.MANAGER, request))
                         .onFailure(request::fail)
                         .onSuccess(json -> request.response()
                                 .putHeader("Content-Type", "application/json")
@@ -66,7 +66,7 @@ public record ModelAdminRoutes(
         var lines = new PullProgressWriter(request, body);
         return lines.endWith(bodies.onWorker(request, () -> {
                     boolean isLocal = isLocal(localSecret, request);
-                    return new ModelOrder.Pull(name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
+                    return new ModelChangeRequest.Pull(name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
                 })
                 .compose(this::order));
     }
@@ -83,11 +83,11 @@ public record ModelAdminRoutes(
     }
 
     /** It blocks. */
-    private static ModelOrder.OverlayNames overlays(
+    private static ModelChangeRequest.OverlayNames overlays(
             LocalSecret localSecret, RoutingContext request, ObjectNode body, Consumer<String> notes)
             throws IOException {
         boolean isLocal = isLocal(localSecret, request);
-        return new ModelOrder.OverlayNames(
+        return new ModelChangeRequest.OverlayNames(
                 Modelfile.optional(body, "adapter").strip(),
                 Modelfile.optional(body, "draft").strip(),
                 isLocal,
@@ -100,14 +100,14 @@ public record ModelAdminRoutes(
         var lines = new PullProgressWriter(request, body);
         return lines.endWith(bodies.onWorker(
                         request,
-                        () -> new ModelOrder.Copy(
+                        () -> new ModelChangeRequest.Copy(
                                 name(body, "model"),
                                 name(body, "from"),
                                 Modelfile.read(body, note -> lines.tell(Progress.step(note))),
                                 overlays(localSecret, request, body, note -> lines.tell(Progress.step(note)))))
                 .compose(copy -> order(copy)
                         .recover(failure -> failure instanceof ApiException refusal && refusal.status() == 404
-                                ? order(new ModelOrder.Pull(copy.original(), false, "", lines::tell))
+                                ? order(new ModelChangeRequest.Pull(copy.original(), false, "", lines::tell))
                                         .compose(_ -> order(copy))
                                 : Future.failedFuture(failure))));
     }
@@ -123,11 +123,11 @@ public record ModelAdminRoutes(
         return name;
     }
 
-    private Future<Boolean> order(ModelOrder order) {
-        return ask(Addresses.CHANGE_MODELS, order);
+    private Future<Boolean> order(ModelChangeRequest order) {
+        return ask(BusAddresses.CHANGE_MODELS, order);
     }
 
-    private <Q, A> Future<A> ask(Addresses.Ask<Q, A> address, Q question) {
+    private <Q, A> Future<A> ask(BusAddresses.Ask<Q, A> address, Q question) {
         return hasRoster
                 ? bus.ask(address, question).recover(failure -> Future.failedFuture(refusal(failure)))
                 : Future.failedFuture(

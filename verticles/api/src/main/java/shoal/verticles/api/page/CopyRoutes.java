@@ -25,7 +25,7 @@ import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ClusterStateView;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -196,10 +196,10 @@ public final class CopyRoutes {
                 .as(Urgency.SOON);
         request.addEndHandler(ended -> {
             if (ended.failed() && part instanceof Local.Part.Ranges) { // Other pages may wait for the same header.
-                bus.tell(Addresses.FETCH_WITHDRAWN, wish);
+                bus.tell(BusAddresses.FETCH_WITHDRAWN, wish);
             }
         });
-        return bus.ask(Addresses.FETCH, wish)
+        return bus.ask(BusAddresses.FETCH, wish)
                 .map(Local.FileFetched::path)
                 .recover(failure -> Future.failedFuture(ApiException.of(
                         502,

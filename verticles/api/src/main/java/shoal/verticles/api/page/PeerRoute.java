@@ -18,7 +18,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.routing.ClusterStateView;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
@@ -130,7 +130,7 @@ public final class PeerRoute {
                 .filter(link -> model.equals(link.name()))
                 .findFirst()
                 .map(Future::succeededFuture)
-                .orElseGet(() -> bus.ask(Addresses.MODEL_LINK, model)
+                .orElseGet(() -> bus.ask(BusAddresses.MODEL_LINK, model)
                         .recover(failure -> Future.failedFuture(
                                 failure instanceof CommandBus.LocalFailure
                                         ? "This model has no magnet link: " + failure.getMessage() + "."

@@ -23,7 +23,7 @@ import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.LocalJobSubmitter;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -159,9 +159,9 @@ public final class SwarmFeed {
             return Future.succeededFuture(event(image, state, Local.Work.NONE, cards, ""));
         }
         return coordinator
-                .ask(Addresses.SWARM_STATE, new Local.AskSwarm(true))
+                .ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(true))
                 .compose(state -> coordinator
-                        .ask(Addresses.WORK, new Local.AskWork())
+                        .ask(BusAddresses.WORK, new Local.AskWork())
                         .map(work -> event(image, state, work, cards, own.waitingReason(coordinator))));
     }
 

@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.bus.Intake;
+import shoal.verticles.bus.RequestIntakeMode;
 
 /**
  * The requests of this machine's clients, and the jobs of machines that are too old to list their own. The client's machine keeps the
@@ -32,7 +32,7 @@ public final class InFlightRequests {
     private static final int BATCH = 100;
 
     private final Map<String, InFlightRequest> open = new LinkedHashMap<>();
-    private Intake intake = Intake.OPEN;
+    private RequestIntakeMode intake = RequestIntakeMode.OPEN;
 
     /** The caller must give it a response or a job, whose end closes it. @param origin null for a client of this machine */
     public InFlightRequest open(String user, String file, @Nullable NodeId origin) {
@@ -43,10 +43,10 @@ public final class InFlightRequests {
     }
 
     /** Completes with how many requests were open. */
-    public Future<Integer> steer(Vertx vertx, Intake next) {
+    public Future<Integer> steer(Vertx vertx, RequestIntakeMode next) {
         intake = next;
         int count = open.size();
-        List<InFlightRequest> ending = next.phase() != Intake.Phase.CLOSED
+        List<InFlightRequest> ending = next.phase() != RequestIntakeMode.Phase.CLOSED
                 ? List.of()
                 : open.values().stream()
                         .filter(each ->
@@ -73,7 +73,7 @@ public final class InFlightRequests {
     }
 
     public boolean isOpen() {
-        return intake.phase() == Intake.Phase.OPEN;
+        return intake.phase() == RequestIntakeMode.Phase.OPEN;
     }
 
     /** @param headers of the response @throws ApiException while the machine is about to end */

@@ -17,7 +17,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.MemberOrder;
@@ -26,7 +26,7 @@ import shoal.verticles.order.Reply;
 import shoal.verticles.order.RequestList;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Lets a machine's user list and cancel requests: on an administrator those of the whole swarm, and elsewhere that machine's. */
@@ -37,13 +37,13 @@ public final class RequestAdminRoutes {
     /** A busy machine needs seconds to end a full queue. The wait for one that has died ends sooner, with its connection. */
     private static final Duration CANCELLING = Duration.ofMinutes(1);
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final CommandBus bus;
     private final JsonBodyParser bodies;
     private final @Nullable RequestAdminHandler here;
 
     /** @param book null in a role's process */
-    public RequestAdminRoutes(Peers peers, CommandBus bus, JsonBodyParser bodies, @Nullable SwarmBook book, InFlightRequests open) {
+    public RequestAdminRoutes(PeerNetwork peers, CommandBus bus, JsonBodyParser bodies, @Nullable SwarmBook book, InFlightRequests open) {
         this.peers = peers;
         this.bus = bus;
         this.bodies = bodies;
@@ -55,8 +55,8 @@ public final class RequestAdminRoutes {
         router.post("/v1/shoal/requests/cancel")
                 .handler(request -> answer(request, own -> bodies.read(request).compose(body -> cancel(own, body))));
         if (here instanceof RequestAdminHandler own) {
-            bus.answerLocally(Addresses.REQUESTS, _ -> own.list(true));
-            bus.answerLocally(Addresses.CANCEL_REQUESTS, wish -> own.cancel(wish, true));
+            bus.answerLocally(BusAddresses.REQUESTS, _ -> own.list(true));
+            bus.answerLocally(BusAddresses.CANCEL_REQUESTS, wish -> own.cancel(wish, true));
         }
     }
 

@@ -27,7 +27,7 @@ import shoal.codec.wire.Availability;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.Catalogue;
@@ -142,7 +142,7 @@ public final class ClusterStateView {
     private Future<ModelCard> withHeldContext(ModelCard model, Duration patience) {
         return model.accepting() || !hasRoster
                 ? Future.succeededFuture(model)
-                : bus.ask(Addresses.LONGEST_CONTEXT, model.file())
+                : bus.ask(BusAddresses.LONGEST_CONTEXT, model.file())
                         .timeout(patience.toMillis(), TimeUnit.MILLISECONDS)
                         .otherwise(0)
                         .map(tokens -> tokens == 0

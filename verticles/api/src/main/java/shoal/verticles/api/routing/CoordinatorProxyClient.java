@@ -32,7 +32,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.WakeRequest;
 import tools.jackson.databind.JsonNode;
 
@@ -53,7 +53,7 @@ public final class CoordinatorProxyClient {
     /** This is still less than the silence after which an answer asks. */
     private static final long FRESH_AMONG_MANY_MILLIS = 350;
 
-    private final Peers peers;
+    private final PeerNetwork peers;
     private final ClusterStateView clusterView;
     private final LocalJobSubmitter own;
     private final ApiMetrics metrics;
@@ -62,7 +62,7 @@ public final class CoordinatorProxyClient {
 
     private record Asked(NodeId coordinator, String model) {}
 
-    public CoordinatorProxyClient(Peers peers, ClusterStateView clusterView, LocalJobSubmitter own, ApiMetrics metrics, String cluster) {
+    public CoordinatorProxyClient(PeerNetwork peers, ClusterStateView clusterView, LocalJobSubmitter own, ApiMetrics metrics, String cluster) {
         this.peers = peers;
         this.clusterView = clusterView;
         this.own = own;

@@ -36,7 +36,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Takes what other machines of the cluster hand on. A job goes to its model's coordinator. An HTTP request goes to its HTTP server, so
@@ -54,7 +54,7 @@ public final class CoordinatorProxyServer {
 
     private static final int MAX_REQUESTS = 65_536;
 
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final Profile profile;
     private final @Nullable String key;
     private final IntSupplier port;
@@ -71,7 +71,7 @@ public final class CoordinatorProxyServer {
      */
     public CoordinatorProxyServer(
             Vertx vertx,
-            Peers endpoint,
+            PeerNetwork endpoint,
             Profile profile,
             @Nullable String key,
             IntSupplier port,

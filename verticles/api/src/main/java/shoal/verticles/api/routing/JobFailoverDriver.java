@@ -15,9 +15,9 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.requests.InFlightRequest;
-import shoal.verticles.bus.AnswerClock;
+import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
 public final class JobFailoverDriver {
@@ -35,13 +35,13 @@ public final class JobFailoverDriver {
     private final InFlightRequest.Job listed;
     private final Consumer<Local> client;
     private final Consumer<String> awaited;
-    private final AnswerClock clock = new AnswerClock(System.nanoTime());
+    private final ResponseTiming clock = new ResponseTiming(System.nanoTime());
     private final AnswerOwner<Local> owner;
 
     /** Null unless another machine has begun the answer. */
     private final Local.@Nullable Resumed inherited;
 
-    private final MachineDriver<Input<Local>, Effect<Local>> driver;
+    private final StateMachineDriver<Input<Local>, Effect<Local>> driver;
     private @Nullable JobAttempt attempt;
     private Local.@Nullable GenerationAccepted accepted;
     private long discoveryNanos = System.nanoTime();
@@ -75,7 +75,7 @@ public final class JobFailoverDriver {
             hasBegun = true;
         }
         this.client = ((Consumer<Local>) tab::hear).andThen(client);
-        driver = new MachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
+        driver = new StateMachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
             client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
         });

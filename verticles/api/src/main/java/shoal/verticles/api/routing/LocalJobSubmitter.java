@@ -16,7 +16,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
@@ -36,16 +36,16 @@ public final class LocalJobSubmitter {
         this.bus = bus;
         this.metrics = metrics;
         bus.listenToAll(
-                Addresses.COORDINATES, (from, file) -> know(bus.ofCoordinator(from), file.isEmpty() ? null : file));
+                BusAddresses.COORDINATES, (from, file) -> know(bus.ofCoordinator(from), file.isEmpty() ? null : file));
         // The HTTP server starts last, so a coordinator may have found its model before.
         bus.coordinators()
-                .forEach(each -> each.ask(Addresses.SWARM_STATE, new Local.AskSwarm(false))
+                .forEach(each -> each.ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(false))
                         .onSuccess(state -> {
                             if (state.model() != null) {
                                 know(each, state.model());
                             }
                         }));
-        bus.listenToAll(Addresses.WAITING, (from, news) -> {
+        bus.listenToAll(BusAddresses.WAITING, (from, news) -> {
             waiting.compute(from, (_, _) -> news.reason().isEmpty() ? null : news);
             List.copyOf(jobs).stream().filter(job -> job.coordinator == from).forEach(job -> job.heard.accept(news));
         });
@@ -66,7 +66,7 @@ public final class LocalJobSubmitter {
 
     Future<Frame.OnDuty> duty(String file) {
         return of(file) instanceof CommandBus coordinator
-                ? coordinator.ask(Addresses.DUTY, new Frame.AskDuty())
+                ? coordinator.ask(BusAddresses.DUTY, new Frame.AskDuty())
                 : Future.failedFuture("it is not coordinated here");
     }
 
@@ -112,8 +112,8 @@ public final class LocalJobSubmitter {
             heard.accept(waiting.get(job.coordinator));
         }
         Future<? extends Local> reply = switch (wish) {
-            case Local.StartGeneration generation -> coordinator.ask(Addresses.START_GENERATION, generation);
-            case Local.Embed embedding -> coordinator.ask(Addresses.EMBED, embedding);
+            case Local.StartGeneration generation -> coordinator.ask(BusAddresses.START_GENERATION, generation);
+            case Local.Embed embedding -> coordinator.ask(BusAddresses.EMBED, embedding);
         };
         reply.onComplete((admission, failure) -> job.replied(failure == null ? admission : refusal(failure)));
         return job;
@@ -139,7 +139,7 @@ public final class LocalJobSubmitter {
             this.coordinator = coordinator;
             this.wish = wish;
             this.heard = heard;
-            consumer = bus.listen(Addresses.generation(wish.id()), this::hear);
+            consumer = bus.listen(BusAddresses.generation(wish.id()), this::hear);
         }
 
         void replied(Local admission) {
@@ -176,7 +176,7 @@ public final class LocalJobSubmitter {
 
         @Override
         public void finish() {
-            bus.tell(Addresses.FINISH_GENERATION, new Local.FinishGeneration(wish.id()));
+            bus.tell(BusAddresses.FINISH_GENERATION, new Local.FinishGeneration(wish.id()));
         }
 
         @Override
@@ -189,12 +189,12 @@ public final class LocalJobSubmitter {
         @Override
         public void discard() {
             if (end()) {
-                bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), true));
+                bus.tell(BusAddresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), true));
             }
         }
 
         private void cancel() {
-            bus.tell(Addresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), false));
+            bus.tell(BusAddresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), false));
         }
 
         private boolean end() {

@@ -19,7 +19,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.api.requests.InFlightRequests;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.JsonNode;
@@ -278,7 +278,7 @@ public final class ModelRouter {
         private Future<Boolean> wake(SwarmPicture swarm, ModelCard model) {
             return swarm.self().equals(swarm.overview(model.file()).leader())
                             && own.of(model.file()) instanceof CommandBus bus
-                    ? bus.ask(Addresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
+                    ? bus.ask(BusAddresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
                     : request.isForwarded() ? Future.succeededFuture(false) : proxy.wake();
         }
 

@@ -20,7 +20,7 @@ import shoal.codec.residency.ResidencyInput;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -63,7 +63,7 @@ public final class OnDemandModelLoader {
     public OnDemandModelLoader(Vertx vertx, CommandBus bus, boolean isOn, Duration interval, int keepAliveSeconds) {
         this.vertx = vertx;
         this.keepAliveSeconds = keepAliveSeconds;
-        bus.listen(Addresses.KEEP_ALIVE, seconds -> {
+        bus.listen(BusAddresses.KEEP_ALIVE, seconds -> {
             this.keepAliveSeconds = seconds;
             isSet = true;
         });
@@ -71,7 +71,7 @@ public final class OnDemandModelLoader {
         this.bus = bus;
         this.isOn = isOn;
         this.interval = interval;
-        bus.listen(Addresses.DECISIONS, this::heard);
+        bus.listen(BusAddresses.DECISIONS, this::heard);
     }
 
     public boolean isOn() {
@@ -85,7 +85,7 @@ public final class OnDemandModelLoader {
                 ++requests, model.file(), keepMillis(request, body, isKept), Affinity.Conversation.NONE);
         var waiter = new Waiter(model.file(), spell);
         if (request.admission instanceof Long earlier) {
-            bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
+            bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
         }
         request.admission = wish.request();
         if (request.isOver()) {
@@ -97,9 +97,9 @@ public final class OnDemandModelLoader {
         request.onEnd(_ -> {
             silence.stop();
             waiting.remove(wish.request());
-            bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
+            bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
         });
-        bus.tell(Addresses.PICTURE_NEWS, wish);
+        bus.tell(BusAddresses.PICTURE_NEWS, wish);
         return waiter.admitted.future().andThen(_ -> {
             silence.stop();
             tellWhy(request, waiter.why);
@@ -119,7 +119,7 @@ public final class OnDemandModelLoader {
     <T> Future<T> blameFiles(ModelCard model, Throwable failure) {
         return !(failure instanceof ApiException refused && refused.status() == 503)
                 ? Future.failedFuture(failure)
-                : bus.ask(Addresses.SUPPLY, model.file())
+                : bus.ask(BusAddresses.SUPPLY, model.file())
                         .timeout(1, TimeUnit.SECONDS)
                         .otherwise(Supply.AT_HAND)
                         .compose(supply -> Future.failedFuture(
@@ -174,7 +174,7 @@ public final class OnDemandModelLoader {
 
     /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
     public Future<?> unload(ModelCard model) {
-        bus.tell(Addresses.PICTURE_NEWS, new ResidencyInput.Unload(model.file()));
+        bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Unload(model.file()));
         return awaitUnloaded(model.file(), MOST_POLLS);
     }
 

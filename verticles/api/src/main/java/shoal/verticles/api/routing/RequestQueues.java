@@ -17,7 +17,7 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Runner;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 
@@ -45,8 +45,8 @@ public final class RequestQueues {
         this.vertx = vertx;
         this.settings = settings;
         metrics.countWaiting(waiting::size);
-        bus.listen(Addresses.RUNNERS, runners -> runners.values().forEach(this::heard));
-        bus.listen(Addresses.OWN_RUNNER, this::heard);
+        bus.listen(BusAddresses.RUNNERS, runners -> runners.values().forEach(this::heard));
+        bus.listen(BusAddresses.OWN_RUNNER, this::heard);
     }
 
     private void heard(Runner runner) {

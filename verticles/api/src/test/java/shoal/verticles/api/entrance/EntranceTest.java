@@ -43,7 +43,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
@@ -57,7 +57,7 @@ import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.OrderCodec;
-import shoal.verticles.peer.Admission;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -93,7 +93,7 @@ final class EntranceTest {
 
         void addPerson() throws IOException {
             new PeopleKeys(book.people()).add("Ann", PeopleKeys.Rights.UNCHANGED, "", true);
-            bus.ask(Addresses.ENTRANCE, true).await();
+            bus.ask(BusAddresses.ENTRANCE, true).await();
         }
     }
 
@@ -107,7 +107,7 @@ final class EntranceTest {
         return running.getLast();
     }
 
-    private static QuicEndpoint open(Vertx vertx, Identity key, Admission admission) {
+    private static QuicEndpoint open(Vertx vertx, Identity key, PeerAuthorizer admission) {
         var settings = new QuicEndpoint.Settings(
                 new Endpoint("127.0.0.1", 0),
                 List.of(),
@@ -176,7 +176,7 @@ final class EntranceTest {
         Machine desk = found(false);
         Machine attic = join(desk, "attic", 1, true);
         Machine laptop = join(desk, "laptop", 2, true);
-        assertNull(desk.bus.ask(Addresses.ENTRANCE, true).await().fingerprint());
+        assertNull(desk.bus.ask(BusAddresses.ENTRANCE, true).await().fingerprint());
         assertFalse(desk.hasAuthority(), "without people");
 
         desk.addPerson();

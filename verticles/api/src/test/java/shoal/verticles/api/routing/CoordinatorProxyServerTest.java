@@ -36,7 +36,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** One coordinator asks another, over QUIC on loopback, for what its HTTP server says. */
@@ -107,7 +107,7 @@ class CoordinatorProxyServerTest {
                         new ProfileReader().read().cluster().name()));
         var ask = new Frame.DoorAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
         FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
-        serve(answering(Peers.class, Map.of("onStream", stream)), http);
+        serve(answering(PeerNetwork.class, Map.of("onStream", stream)), http);
         assertEquals(right != Right.COORDINATE, await(marked.future()));
         assertEquals(right == Right.COORDINATE, Users.mayRead(await(user.future()), person));
         assertEquals(person, Users.who(await(user.future())));
@@ -130,7 +130,7 @@ class CoordinatorProxyServerTest {
         var metrics = new ApiMetrics();
         new CoordinatorProxyServer(
                         vertx,
-                        answering(Peers.class, Map.of("onStream", stream)),
+                        answering(PeerNetwork.class, Map.of("onStream", stream)),
                         new ProfileReader().read(),
                         null,
                         () -> 0,
@@ -206,7 +206,7 @@ class CoordinatorProxyServerTest {
                 .join();
     }
 
-    private void serve(Peers peers, HttpServer http) {
+    private void serve(PeerNetwork peers, HttpServer http) {
         var metrics = new ApiMetrics();
         var own = new LocalJobSubmitter(CommandBus.install(vertx), metrics);
         new CoordinatorProxyServer(

@@ -40,7 +40,7 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
@@ -270,7 +270,7 @@ public final class FetchCommand implements Callable<Integer> {
                 peer.store.adoptIfThere(out.resolve(target.name), target.hash);
             }
             peer.bus.listen(
-                    Addresses.FETCH_PROGRESS,
+                    BusAddresses.FETCH_PROGRESS,
                     now -> progress.tell(
                             new Progress(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size()),
                             Local.Source.named(now.bytesBySource())));
@@ -332,7 +332,7 @@ public final class FetchCommand implements Callable<Integer> {
         Local.FetchFile wish = target.name == null
                 ? Local.FetchFile.unnamed(target.hash, part, out)
                 : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
-        Local.FileFetched result = BlockingWait.await(peer.bus.ask(Addresses.FETCH, wish));
+        Local.FileFetched result = BlockingWait.await(peer.bus.ask(BusAddresses.FETCH, wish));
         String name = target.name != null
                 ? target.name
                 : peer.store
@@ -351,7 +351,7 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     private List<Metainfo> open(CommandPeer peer, TorrentLink link) {
-        List<Metainfo> files = BlockingWait.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link, out)));
+        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link, out)));
         if (layers != null && (files.size() > 1 || files.getFirst().isProvisional())) {
             throw new MalformedException("--layers needs one file with a v2 tree, and " + link
                     + (files.size() > 1 ? " has " + files.size() + " files" : " has only SHA-1 hashes")

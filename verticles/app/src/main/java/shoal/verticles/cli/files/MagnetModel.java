@@ -20,7 +20,7 @@ import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
@@ -153,7 +153,7 @@ final class MagnetModel {
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));
         BlockingWait.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
-        List<Metainfo> files = BlockingWait.await(peer.bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
+        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
         Metainfo first = files.getFirst();
         if (early && !first.isProvisional()) {
             Gguf header = header(peer, first);
@@ -176,7 +176,7 @@ final class MagnetModel {
                                     + " parts, so they are fetched whole before it is used.");
         }
         peer.bus.listen(
-                Addresses.FETCH_PROGRESS,
+                BusAddresses.FETCH_PROGRESS,
                 now -> progress.tell(new Progress(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size())));
         List<Path> paths = files.stream()
                 .map(file -> ask(peer, file, new Local.Part.Whole()).path())
@@ -202,6 +202,6 @@ final class MagnetModel {
 
     private static Local.FileFetched ask(CommandPeer peer, Metainfo file, Local.Part part) {
         return BlockingWait.await(
-                peer.bus.ask(Addresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
+                peer.bus.ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
     }
 }

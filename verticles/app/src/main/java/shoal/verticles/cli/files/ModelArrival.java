@@ -18,7 +18,7 @@ import shoal.codec.gguf.LayerBytes;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Bitfield;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.store.StoredFile;
@@ -110,14 +110,14 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
 
     /** Starts to fetch the tensors, and maps the file. The caller closes it before this. */
     public ModelFile begin() throws IOException {
-        peer.bus.listen(Addresses.PIECES_VERIFIED, this::verified);
-        peer.bus.listen(Addresses.FETCH_PROGRESS, news -> listener.progress(news.verifiedBytes()));
-        peer.bus.listen(Addresses.FETCH_BEGUN, _ -> {
+        peer.bus.listen(BusAddresses.PIECES_VERIFIED, this::verified);
+        peer.bus.listen(BusAddresses.FETCH_PROGRESS, news -> listener.progress(news.verifiedBytes()));
+        peer.bus.listen(BusAddresses.FETCH_BEGUN, _ -> {
             wish();
             begun.complete(true);
         });
         peer.bus
-                .ask(Addresses.FETCH, new Local.FetchFile(file.piecesRoot(), name(), List.of()))
+                .ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), name(), List.of()))
                 .onComplete(result -> ended(result.succeeded() ? null : ErrorLine.of(result.cause())));
         begun.join(); // Until then a copy on this machine may take the sparse file's place.
         StoredFile now = stored();
@@ -171,7 +171,7 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
         renewal = runs.size() < WishList.MAX_RUNS ? null : runs.get(WishList.MAX_RUNS / 4);
         for (WishList.Run run : runs.reversed()) {
             peer.bus.tell(
-                    Addresses.FETCH_FIRST,
+                    BusAddresses.FETCH_FIRST,
                     new Local.FetchFirst(file.piecesRoot(), run.first(), run.end() - run.first()));
         }
     }

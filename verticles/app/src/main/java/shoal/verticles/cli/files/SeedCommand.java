@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ProgressDisplay;
@@ -132,7 +132,7 @@ public final class SeedCommand implements Callable<Integer> {
             environment.lifetime().atExit("trackers", () -> BlockingWait.await(peer.undeploy(deployed)));
             for (StoredFile file : seeded) {
                 BlockingWait.await(peer.bus.ask(
-                        Addresses.LINK_OF, file.metainfo().infoHash().hash()));
+                        BusAddresses.LINK_OF, file.metainfo().infoHash().hash()));
             }
             links.alsoAt(torrents.port());
         }
@@ -218,7 +218,7 @@ public final class SeedCommand implements Callable<Integer> {
 
     /** Prints a line when a file changes and is seeded under its new hash, or is deleted. */
     private void tellChanges(CommandPeer peer, SeededLinks links) {
-        peer.bus.listen(Addresses.FILE_SEEDED, file -> {
+        peer.bus.listen(BusAddresses.FILE_SEEDED, file -> {
             if (json) {
                 tellChange(environment, "seeding", file);
             }
@@ -231,7 +231,7 @@ public final class SeedCommand implements Callable<Integer> {
                         }
                     });
         });
-        peer.bus.listen(Addresses.FILE_GONE, file -> {
+        peer.bus.listen(BusAddresses.FILE_GONE, file -> {
             if (json) {
                 tellChange(environment, "gone", file);
             } else {

@@ -15,7 +15,7 @@ import shoal.verticles.forecast.MachineCapacity;
 import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.inferencestage.SpeedProbe;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.machine.SavedSettings;
 
 /** Finds the machines that a command predicts for: the members of the swarm that runs here, or else this machine alone. */
@@ -43,8 +43,8 @@ public final class Capacities {
 
     public static SwarmCapacity alone(Environment environment, Profile.Compute compute, Set<GgmlType> types) {
         VectorModule.requireFor(compute.kernels());
-        ConsoleLog.onlyWarnings(environment, StageHost.class.getName());
-        try (var host = new StageHost(compute)) {
+        ConsoleLog.onlyWarnings(environment, StageRegistry.class.getName());
+        try (var host = new StageRegistry(compute)) {
             Map<GgmlType, Long> speeds =
                     types.stream().collect(Collectors.toMap(type -> type, new SpeedProbe(host)::bytesPerSecond));
             int cores = Cores.count();

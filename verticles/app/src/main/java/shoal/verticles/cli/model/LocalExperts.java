@@ -14,7 +14,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 
 /** Pages the experts of a model that runs in this process. */
 final class LocalExperts {
@@ -24,7 +24,7 @@ final class LocalExperts {
     static ExpertCache open(ModelFile file, @Nullable ArrivingBytes arrival, long limitBytes) throws IOException {
         ExpertRegistry registry = ExpertRegistry.of(file.header());
         var disk = new DiskExperts(
-                file, DiskExperts.outgrowsPageCache(file.sizeBytes(), limitBytes, StageHost.machineMemoryBytes()));
+                file, DiskExperts.outgrowsPageCache(file.sizeBytes(), limitBytes, StageRegistry.machineMemoryBytes()));
         if (arrival == null) {
             return new ExpertCache(registry, limitBytes, disk);
         }

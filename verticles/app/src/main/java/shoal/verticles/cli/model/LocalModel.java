@@ -32,7 +32,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 
 /** A whole model opened in this process; owns file, kernels and generator. */
 public final class LocalModel implements AutoCloseable {
@@ -186,7 +186,7 @@ public final class LocalModel implements AutoCloseable {
 
     /** Names how its kernels add numbers. */
     public String order() {
-        return StageHost.orderOf(StageHost.orderOf(kernels), header());
+        return StageRegistry.orderOf(StageRegistry.orderOf(kernels), header());
     }
 
     public CacheFormat cacheFormat() {

@@ -17,7 +17,7 @@ import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 
 /** The memory limit of a model, which is checked before the model is loaded. */
 public final class MemoryOptions {
@@ -67,7 +67,7 @@ public final class MemoryOptions {
 
     /** In bytes. @throws ProfileException if it is no size */
     long limitBytes() {
-        return maxMemory == null ? StageHost.machineMemoryBytes() : Amounts.bytes("--max-memory", maxMemory);
+        return maxMemory == null ? StageRegistry.machineMemoryBytes() : Amounts.bytes("--max-memory", maxMemory);
     }
 
     /**

@@ -19,8 +19,8 @@ import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.RunningNote;
-import shoal.verticles.prefix.RemotePrefill;
-import shoal.verticles.prefix.ShelvedPrompts;
+import shoal.verticles.prefix.RemotePrefillClient;
+import shoal.verticles.prefix.DiskPrefixSource;
 
 /** The options that load a prompt's prefix from a file or a peer, instead of prefilling it here. */
 final class PrefixOptions {
@@ -116,7 +116,7 @@ final class PrefixOptions {
         Supplier<StateKind> kind = made.kind(model, found.path());
         PromptSource shelf = noPrefixes
                 ? (_, _, _) -> null
-                : new ShelvedPrompts(made.shelf(), stage, kind, line -> MadePrefixes.warn(environment, line));
+                : new DiskPrefixSource(made.shelf(), stage, kind, line -> MadePrefixes.warn(environment, line));
         if (prefillAt == null) {
             model.generator().takePromptsFrom(inTurn(shelf, (_, _, _) -> null));
             return () -> {};
@@ -129,7 +129,7 @@ final class PrefixOptions {
         CacheFormat sent = prefillType == null ? model.cacheFormat() : CacheFormat.of(prefillType.strip());
         model.generator()
                 .takePromptsFrom(inTurn(
-                        shelf, new RemotePrefill(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {
+                        shelf, new RemotePrefillClient(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {
                             remoteTokens = outcome.tokens();
                             environment.note(ErrorLine.printable(outcome.words()));
                         })));

@@ -54,7 +54,7 @@ import shoal.verticles.forecast.MachineCapacity;
 import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
-import shoal.verticles.inferencestage.StageHost;
+import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.WslNat;
 import shoal.verticles.launcher.JoinCheck;
@@ -377,7 +377,7 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private void memory() {
-        long total = StageHost.machineMemoryBytes();
+        long total = StageRegistry.machineMemoryBytes();
         if (total >= MEMORY_NEEDED) {
             ok("memory", mib(total));
         } else {

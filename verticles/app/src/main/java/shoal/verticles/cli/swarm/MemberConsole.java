@@ -12,7 +12,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
@@ -45,8 +45,8 @@ final class MemberConsole {
     }
 
     void listen(CommandBus bus) {
-        bus.listen(Addresses.MIRRORED, _ -> say("the whole model is here, and this machine hands it out"));
-        bus.listen(Addresses.LOADING, this::loading);
+        bus.listen(BusAddresses.MIRRORED, _ -> say("the whole model is here, and this machine hands it out"));
+        bus.listen(BusAddresses.LOADING, this::loading);
         bus.onBroadcast(text -> {
             Envelope.Request said = EnvelopeCodec.readRequest(text);
             if (said.from().equals(book.machine().toHex())) {

@@ -28,7 +28,7 @@ import shoal.verticles.machine.SwarmView;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.SwarmBook;
 import shoal.verticles.order.Reply;
-import shoal.verticles.peer.Reach;
+import shoal.verticles.peer.AddressScopes;
 import tools.jackson.databind.JsonNode;
 
 /** Tells the owner where the models run, how others join, and which members come and go. It prints from a thread of its own. */
@@ -168,7 +168,7 @@ final class OwnerConsole implements AutoCloseable {
                     owner.listensEverywhere()
                             ? "This machine is in no network. Once it is, shoal invite lets others join."
                             : "Only this machine can join, since the swarm listens on " + owner.here() + ".");
-        } else if (charter.addresses().stream().anyMatch(Reach::isPublic)) {
+        } else if (charter.addresses().stream().anyMatch(AddressScopes::isPublic)) {
             if (!router.isEmpty()) {
                 out.println("Other homes can join: " + router + ".");
             }

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.Main;
 import shoal.verticles.client.BlockingWait;
@@ -213,7 +213,7 @@ class SwarmCommandsTest {
             BlockingWait.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(copy))));
             var told = new LinkedBlockingQueue<Local.FileStored>();
-            peer.bus.listen(Addresses.FILE_SEEDED, told::add);
+            peer.bus.listen(BusAddresses.FILE_SEEDED, told::add);
             Files.delete(file);
             Local.FileStored again = told.poll(20, TimeUnit.SECONDS);
             assertEquals("copy.gguf", again == null ? "" : again.name());
@@ -281,8 +281,8 @@ class SwarmCommandsTest {
                 Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             peer.store.adopt(file);
             var told = new LinkedBlockingQueue<Object>();
-            peer.bus.listen(Addresses.FILE_SEEDED, told::add);
-            peer.bus.listen(Addresses.WITHDRAW, told::add);
+            peer.bus.listen(BusAddresses.FILE_SEEDED, told::add);
+            peer.bus.listen(BusAddresses.WITHDRAW, told::add);
             BlockingWait.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(file))));
             String address = peer.endpoint.bound().toString();

@@ -17,10 +17,10 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Puts the questions of audits to other machines. A failure's message begins with the node that is at fault. One event loop. */
-record AuditCalls(Peers endpoint, CoordinatorDriver driver) {
+record AuditCalls(PeerNetwork endpoint, CoordinatorDriver driver) {
     /** A stage answers between two micro-batches. */
     private static final Duration ANSWER = Duration.ofSeconds(30);
 

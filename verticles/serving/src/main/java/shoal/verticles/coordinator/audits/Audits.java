@@ -37,16 +37,16 @@ import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.groups.GroupTrust;
-import shoal.verticles.coordinator.groups.Groups;
-import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.nodes.Members;
+import shoal.verticles.coordinator.groups.TensorParallelTrust;
+import shoal.verticles.coordinator.groups.TensorParallelController;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.proof.ProofJson;
 import shoal.verticles.proof.VerdictFolder;
 
@@ -58,15 +58,15 @@ public final class Audits {
     private static final long REST_MILLIS = 600_000;
 
     private final Vertx vertx;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final CoordinatorDriver driver;
-    private final Members members;
+    private final NodeDiscovery members;
     private final Listener listener;
     private final AuditCalls calls;
     private final BanList bans;
-    private final GroupTrust trust;
+    private final TensorParallelTrust trust;
     private final SecureRandom random = new SecureRandom();
     private final AuditDraw draw;
     private final ReplayLog inputs;
@@ -81,7 +81,7 @@ public final class Audits {
     /** Answers wait for this while groups are dissolved. */
     private Future<?> dissolved = Future.succeededFuture();
 
-    private @Nullable Groups groups;
+    private @Nullable TensorParallelController groups;
     private long dissolutions;
     private long keys;
     private long checkpoints;
@@ -109,11 +109,11 @@ public final class Audits {
 
     public Audits(
             Vertx vertx,
-            Peers endpoint,
+            PeerNetwork endpoint,
             CommandBus bus,
             Profile profile,
             CoordinatorDriver driver,
-            Members members,
+            NodeDiscovery members,
             Listener listener) {
         this.vertx = vertx;
         this.endpoint = endpoint;
@@ -126,7 +126,7 @@ public final class Audits {
         draw = new AuditDraw(profile.audit().effectivePercent(), random);
         inputs = new ReplayLog(profile.audit().logBytes());
         transcribes = isOn();
-        trust = new GroupTrust(
+        trust = new TensorParallelTrust(
                 isOn(),
                 System::nanoTime,
                 () -> driver.feed(new EngineInput.HelpersChanged()),
@@ -160,11 +160,11 @@ public final class Audits {
         return bans;
     }
 
-    public GroupTrust trust() {
+    public TensorParallelTrust trust() {
         return trust;
     }
 
-    public void oversee(Groups given) {
+    public void oversee(TensorParallelController given) {
         groups = given;
         given.overseeWith(trust);
     }
@@ -245,7 +245,7 @@ public final class Audits {
      * Another node that may see the stage's input: one that has the layers loaded, else the one that has fetched them for an earlier
      * audit, else any. Null for this coordinator.
      */
-    @Nullable Contact auditorFor(Model model, Pipeline.Hop hop) {
+    @Nullable Contact auditorFor(ServedModel model, Pipeline.Hop hop) {
         LayerRange layers = hop.shard().layers();
         List<Result.Capabilities> able = members.working().stream()
                 .filter(_ -> !profile.audit().byCoordinator())
@@ -284,7 +284,7 @@ public final class Audits {
     /** @param auditor null for this coordinator */
     Future<SignedClaim> recompute(@Nullable Contact auditor, AuditMessage.Recompute wish) {
         return auditor == null
-                ? bus.ask(Addresses.RECOMPUTE, wish)
+                ? bus.ask(BusAddresses.RECOMPUTE, wish)
                 : calls.ask(auditor, wish, AuditMessage.Claimed.class).map(AuditMessage.Claimed::claim);
     }
 
@@ -313,7 +313,7 @@ public final class Audits {
                 "{}. No node is barred; {} compute in no group for {} hours",
                 why,
                 members.stream().map(NodeId::toShortHex).collect(Collectors.joining(", ")),
-                GroupTrust.EXCLUSION.toHours());
+                TensorParallelTrust.EXCLUSION.toHours());
         dissolutions++;
         driver.feed(new EngineInput.PurgePrefixes());
         dissolve(members, why);
@@ -322,7 +322,7 @@ public final class Audits {
     /** All answers stop, since any may share a prefix with a wrong one. They are redone once the leaders have their new orders. */
     private void dissolve(List<NodeId> members, String why) {
         trust.exclude(members);
-        Groups all = Objects.requireNonNull(groups);
+        TensorParallelController all = Objects.requireNonNull(groups);
         Promise<Void> done = Promise.promise();
         dissolved = done.future();
         driver.feed(new EngineInput.Invalidate(null, why));
@@ -393,7 +393,7 @@ public final class Audits {
         return ++keys;
     }
 
-    IntFunction<ActivationType> activations(Model model) {
-        return layer -> Model.encoding(profile.coordinator().activationType(), model.layout(), layer);
+    IntFunction<ActivationType> activations(ServedModel model) {
+        return layer -> ServedModel.encoding(profile.coordinator().activationType(), model.layout(), layer);
     }
 }

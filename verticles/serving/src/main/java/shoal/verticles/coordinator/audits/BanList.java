@@ -25,12 +25,12 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.driver.Pulse;
+import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.proof.VerdictFolder;
 
 /**
@@ -44,7 +44,7 @@ public final class BanList {
     private static final long REST_MILLIS = 60_000;
 
     private final Vertx vertx;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final AuditCalls calls;
     private final VerdictFolder folder;
     private final Listener listener;
@@ -68,7 +68,7 @@ public final class BanList {
         void pardoned(NodeId node);
     }
 
-    BanList(Vertx vertx, Peers endpoint, AuditCalls calls, VerdictFolder folder, Listener listener) {
+    BanList(Vertx vertx, PeerNetwork endpoint, AuditCalls calls, VerdictFolder folder, Listener listener) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.calls = calls;
@@ -78,21 +78,21 @@ public final class BanList {
 
     /** Completes when the folder has been read for the first time. */
     Future<?> start(CommandBus bus) {
-        var pulse = new Pulse(vertx, LOOK_MILLIS, REST_MILLIS, () -> {
+        var pulse = new BackoffTimer(vertx, LOOK_MILLIS, REST_MILLIS, () -> {
             if (disk.isComplete()) {
                 look().onComplete(_ -> tell());
             }
             return !barred.isEmpty();
         });
-        bus.listen(Addresses.VERDICTS, news -> {
+        bus.listen(BusAddresses.VERDICTS, news -> {
             heard(news);
             if (!barred.isEmpty()) {
                 pulse.wake();
             }
         });
-        bus.listen(Addresses.BUSY, _ -> pulse.wake());
+        bus.listen(BusAddresses.BUSY, _ -> pulse.wake());
         endpoint.onPeer(_ -> pulse.wake());
-        convicted = verdict -> bus.tell(Addresses.VERDICTS, new Local.VerdictsHeard(verdict.judge(), List.of(verdict)));
+        convicted = verdict -> bus.tell(BusAddresses.VERDICTS, new Local.VerdictsHeard(verdict.judge(), List.of(verdict)));
         return look();
     }
 

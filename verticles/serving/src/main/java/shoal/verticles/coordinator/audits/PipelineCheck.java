@@ -20,19 +20,19 @@ import shoal.codec.serving.CheckOutcome;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Frame;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 
 /** The checkpoints of one generation through one pipeline: all stages sign, their claims are compared, and some are audited. */
 final class PipelineCheck {
     private final Audits audits;
-    private final Model model;
+    private final ServedModel model;
     private final Pipeline pipeline;
     private final long number;
     private final long session;
     private EngineEffect.Check answer;
     private final List<StageAudit> stages = new ArrayList<>();
 
-    PipelineCheck(Audits audits, Model model, EngineEffect.Check first) {
+    PipelineCheck(Audits audits, ServedModel model, EngineEffect.Check first) {
         this.audits = audits;
         this.model = model;
         answer = first;

@@ -21,7 +21,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.ReplayLog;
 import shoal.codec.serving.Pipeline;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 
 /**
  * The audits of one stage for one answer. It fetches the stage's input, has an auditor compute it, and on a difference computes it
@@ -31,7 +31,7 @@ final class StageAudit {
     private static final Logger LOG = LoggerFactory.getLogger(StageAudit.class);
 
     private final Audits audits;
-    private final Model model;
+    private final ServedModel model;
     private final Pipeline.Hop hop;
     private final int stage;
     private final long pipeline;
@@ -76,7 +76,7 @@ final class StageAudit {
 
     StageAudit(
             Audits audits,
-            Model model,
+            ServedModel model,
             Pipeline.Hop hop,
             int stage,
             long pipeline,

@@ -38,11 +38,11 @@ import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.StageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.disk.AtomicFile;
@@ -88,12 +88,12 @@ public final class ExpertPrediction {
     }
 
     public void answer(CommandBus bus) {
-        bus.answerLocally(Addresses.ANNOUNCE_PROMPT, wish -> {
+        bus.answerLocally(BusAddresses.ANNOUNCE_PROMPT, wish -> {
             driver.serving();
             return announce(wish.text());
         });
-        bus.answerLocally(Addresses.GATEKEEPER, wish -> {
-            Model model = driver.serving();
+        bus.answerLocally(BusAddresses.GATEKEEPER, wish -> {
+            ServedModel model = driver.serving();
             Integer clusters = wish.trainClusters();
             if (paging.isEmpty()) {
                 throw new CommandException(

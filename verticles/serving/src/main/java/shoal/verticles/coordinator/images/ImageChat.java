@@ -17,7 +17,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.image.ImageAddresses;
 import shoal.verticles.image.ImageFile;
@@ -27,9 +27,9 @@ public final class ImageChat {
     private static final int MAX_IMAGES = 256;
     private static final String PART = "image_url";
 
-    private final Model model;
+    private final ServedModel model;
     private final @Nullable ProjectorConfig projector;
-    private final Map<SentPicture, String> damaged;
+    private final Map<ImageCacheKey, String> damaged;
     private final String scope;
     private final int maxTokens;
     private final ImageAddresses addresses;
@@ -47,10 +47,10 @@ public final class ImageChat {
     ImageChat(
             Environment environment,
             Local.Prompt.Chat chat,
-            Model model,
+            ServedModel model,
             @Nullable ProjectorConfig projector,
             Profile profile,
-            Map<SentPicture, String> damaged,
+            Map<ImageCacheKey, String> damaged,
             String scope) {
         this.scope = scope;
         this.damaged = damaged;
@@ -100,7 +100,7 @@ public final class ImageChat {
             return Objects.requireNonNull(projector)
                     .resize(Objects.requireNonNull(files.get(image)).decode(), image);
         } catch (MalformedException damage) {
-            damaged.put(new SentPicture(scope, image), String.valueOf(damage.getMessage()));
+            damaged.put(new ImageCacheKey(scope, image), String.valueOf(damage.getMessage()));
             throw refusal(images.indexOf(image), damage);
         }
     }
@@ -143,7 +143,7 @@ public final class ImageChat {
             }
             var file = new ImageFile(addresses.read(url));
             Picture image = file.seenBy(projector, maxTokens);
-            if (damaged.get(new SentPicture(scope, image)) instanceof String damage) {
+            if (damaged.get(new ImageCacheKey(scope, image)) instanceof String damage) {
                 throw new MalformedException(damage);
             }
             images.add(image);

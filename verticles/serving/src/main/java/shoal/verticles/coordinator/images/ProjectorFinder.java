@@ -19,14 +19,14 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.model.ModelChoice;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.model.ModelFileSelector;
 import shoal.verticles.coordinator.model.ModelOrigin;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** Finds the model's projector among the files that the bootstraps seed, and reads its header. One event loop. */
 public final class ProjectorFinder {
@@ -34,7 +34,7 @@ public final class ProjectorFinder {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     private final Vertx vertx;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ModelOrigin origin;
@@ -43,7 +43,7 @@ public final class ProjectorFinder {
 
     record Found(Frame.FileEntry file, ProjectorConfig config) {}
 
-    public ProjectorFinder(Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelOrigin origin) {
+    public ProjectorFinder(Vertx vertx, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelOrigin origin) {
         this.origin = origin;
         this.vertx = vertx;
         this.endpoint = endpoint;
@@ -56,7 +56,7 @@ public final class ProjectorFinder {
     }
 
     /** Looks for it unless it is known. It fails only for a projector that the profile names. */
-    public Future<Void> look(Model model) {
+    public Future<Void> look(ServedModel model) {
         if (found == null && origin.projector() instanceof Frame.FileEntry given) {
             return read(model, given).onSuccess(this::use).mapEmpty();
         }
@@ -67,7 +67,7 @@ public final class ProjectorFinder {
         return seeded().compose(files -> named == null ? choose(model, files) : take(model, files, named));
     }
 
-    private Future<Void> take(Model model, List<Frame.FileEntry> files, String named) {
+    private Future<Void> take(ServedModel model, List<Frame.FileEntry> files, String named) {
         List<Frame.FileEntry> meant = files.stream()
                 .filter(file -> List.of(
                                 file.name(),
@@ -85,10 +85,10 @@ public final class ProjectorFinder {
         return read(model, meant.getFirst()).onSuccess(this::use).mapEmpty();
     }
 
-    private Future<Void> choose(Model model, List<Frame.FileEntry> files) {
+    private Future<Void> choose(ServedModel model, List<Frame.FileEntry> files) {
         List<String> names = files.stream().map(Frame.FileEntry::name).toList();
         boolean alone = names.stream()
-                        .filter(name -> ModelChoice.isVocabulary(name) || ModelChoice.mayBeWholeModel(name))
+                        .filter(name -> ModelFileSelector.isVocabulary(name) || ModelFileSelector.mayBeWholeModel(name))
                         .count()
                 == 1;
         Future<Void> tried = Future.succeededFuture();
@@ -105,7 +105,7 @@ public final class ProjectorFinder {
     }
 
     /** In a library many folders have an {@code mmproj-F16.gguf}, and the list does not tell the folders. */
-    private Future<Void> tryNamesakes(Model model, List<Frame.FileEntry> files) {
+    private Future<Void> tryNamesakes(ServedModel model, List<Frame.FileEntry> files) {
         List<Future<Found>> reads = files.stream()
                 .map(file -> read(model, file)
                         .onFailure(failure -> sayOnce("a projector is passed over: " + failure.getMessage())))
@@ -141,10 +141,10 @@ public final class ProjectorFinder {
         }
     }
 
-    private Future<Found> read(Model model, Frame.FileEntry file) {
+    private Future<Found> read(ServedModel model, Frame.FileEntry file) {
         var wish = new Local.FetchFile(
                 file.piecesRoot(), file.name(), List.of(), new Local.Part.Header(), file.size(), null);
-        return bus.ask(Addresses.FETCH, wish)
+        return bus.ask(BusAddresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     try (ModelFile start = ModelFile.openSparse(fetched.path(), Presence.ALL)) {
                         ProjectorConfig config = ProjectorConfig.of(start.header());

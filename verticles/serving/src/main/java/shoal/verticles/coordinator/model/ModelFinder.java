@@ -20,14 +20,14 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Fetches;
+import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.Catalogue;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.GgufListing;
 
 /** Finds the model that is to be served at a bootstrap or by a link, and fetches as much of it as a coordinator needs. */
@@ -36,7 +36,7 @@ public final class ModelFinder {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
     private final Vertx vertx;
-    private final Peers endpoint;
+    private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
     private final ModelPreset preset;
@@ -50,7 +50,7 @@ public final class ModelFinder {
     private @Nullable String linkForNodes;
 
     public ModelFinder(
-            Vertx vertx, Peers endpoint, CommandBus bus, Profile profile, ModelPreset preset, ModelOrigin origin) {
+            Vertx vertx, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset, ModelOrigin origin) {
         given = origin.weights();
         overlays = origin.overlays();
         source = origin.source();
@@ -62,7 +62,7 @@ public final class ModelFinder {
         this.profile = profile;
     }
 
-    public Future<Model> find() {
+    public Future<ServedModel> find() {
         if (given != null) {
             return fetch(given);
         }
@@ -101,13 +101,13 @@ public final class ModelFinder {
             return findVocabulary(0, null);
         }
         return open(links.getFirst())
-                .compose(files -> wanted == null || ModelChoice.isCalled(entry(files.getFirst()), wanted)
+                .compose(files -> wanted == null || ModelFileSelector.isCalled(entry(files.getFirst()), wanted)
                         ? take(links.getFirst(), files)
                         : inLinks(links.subList(1, links.size())));
     }
 
     private Future<List<Metainfo>> open(TorrentLink link) {
-        return bus.ask(Addresses.OPEN_TORRENT, new Local.OpenTorrent(link));
+        return bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link));
     }
 
     /** Nodes can fetch parts of one file with a v2 tree. Any other model has to be whole at a bootstrap first. */
@@ -158,8 +158,8 @@ public final class ModelFinder {
     }
 
     /** Of an unsplit model the header is enough. */
-    private Future<Model> fetch(Frame.FileEntry file) {
-        boolean isCut = !ModelChoice.isVocabulary(file.name());
+    private Future<ServedModel> fetch(Frame.FileEntry file) {
+        boolean isCut = !ModelFileSelector.isVocabulary(file.name());
         var wish = new Local.FetchFile(
                 trusted(file),
                 file.name(),
@@ -169,10 +169,10 @@ public final class ModelFinder {
                 null);
         int stages = profile.coordinator().nodes();
         ModelPreset served = Catalogue.withSampling(preset, Objects.requireNonNullElse(source, file.name()));
-        return bus.ask(Addresses.FETCH, wish)
-                .compose(fetched -> Fetches.whole(bus, overlays)
+        return bus.ask(BusAddresses.FETCH, wish)
+                .compose(fetched -> AuxiliaryFileFetch.whole(bus, overlays)
                         .compose(paths -> vertx.executeBlocking(() -> isCut
-                                ? Model.cut(
+                                ? ServedModel.cut(
                                         fetched.path(),
                                         new Frame.FileEntry(
                                                 file.infoHash(), fetched.piecesRoot(), file.name(), file.size()),
@@ -180,7 +180,7 @@ public final class ModelFinder {
                                         paths,
                                         stages,
                                         served)
-                                : Model.read(fetched.path(), served))));
+                                : ServedModel.read(fetched.path(), served))));
     }
 
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */
@@ -212,7 +212,7 @@ public final class ModelFinder {
                     if (!(frame instanceof Frame.FileList(var files))) {
                         return findVocabulary(index + 1, unjoinedSet);
                     }
-                    var choice = new ModelChoice(files, wanted);
+                    var choice = new ModelFileSelector(files, wanted);
                     Frame.FileEntry found = choice.file();
                     return found != null
                             ? Future.succeededFuture(found)

@@ -24,7 +24,7 @@ import shoal.codec.wire.FromStage;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.Peers;
+import shoal.verticles.peer.PeerNetwork;
 
 /** The streams between a coordinator and its stages. One event loop. */
 public final class StageStreams {
@@ -38,12 +38,12 @@ public final class StageStreams {
     private static final Frame TO_A_STAGE = new Frame.Release(0, 0, List.of(0L));
 
     private final CopyOnWriteArrayList<Long> pipelines = new CopyOnWriteArrayList<>();
-    private final Peers endpoint;
-    private final Commands commands;
+    private final PeerNetwork endpoint;
+    private final NodeCommandClient commands;
     private final CoordinatorDriver driver;
     private final Map<NodeId, Future<FrameStream>> streams = new HashMap<>();
 
-    public StageStreams(Peers endpoint, Commands commands, CoordinatorDriver driver) {
+    public StageStreams(PeerNetwork endpoint, NodeCommandClient commands, CoordinatorDriver driver) {
         this.endpoint = endpoint;
         this.commands = commands;
         this.driver = driver;

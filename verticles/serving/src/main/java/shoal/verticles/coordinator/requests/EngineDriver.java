@@ -25,7 +25,7 @@ import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.model.DraftThread;
 import shoal.verticles.coordinator.nodes.StageStreams;
-import shoal.verticles.coordinator.prefixes.KvStreams;
+import shoal.verticles.coordinator.prefixes.QuicKvTransport;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.environment.LogSettings;
 import shoal.verticles.trace.Tracer;
@@ -39,7 +39,7 @@ public final class EngineDriver {
     private final CoordinatorDriver driver;
     private final StageStreams stages;
     private final Audits audits;
-    private final KvStreams prefixes;
+    private final QuicKvTransport prefixes;
     private final ExpertPrediction prediction;
     private final Tracer tracer;
     private final Map<Long, Submitted> submitted = new HashMap<>();
@@ -49,13 +49,13 @@ public final class EngineDriver {
             Request request,
             Consumer<RequestEvent> listener,
             @Nullable GenerationTrace trace,
-            RequestLine line) {}
+            RequestLogLine line) {}
 
     public EngineDriver(
             CoordinatorDriver driver,
             StageStreams stages,
             Audits audits,
-            KvStreams prefixes,
+            QuicKvTransport prefixes,
             ExpertPrediction prediction,
             DraftThread drafts,
             Tracer tracer) {
@@ -88,7 +88,7 @@ public final class EngineDriver {
         GenerationTrace trace = origin == null || !tracer.isOn()
                 ? null
                 : GenerationTrace.begin(tracer, origin, driver, request, stages);
-        submitted.put(request.id(), new Submitted(request, listener, trace, new RequestLine(request)));
+        submitted.put(request.id(), new Submitted(request, listener, trace, new RequestLogLine(request)));
         driver.feed(new EngineInput.Submit(request));
     }
 

@@ -19,7 +19,7 @@ import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Local;
 import shoal.verticles.coordinator.images.ImageChat;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -36,7 +36,7 @@ record PreparedRequest(
     private static final String ANY_TEXT = "root ::= .* # no grammar";
 
     /** Blocks. @throws CommandException if the request cannot be run */
-    static PreparedRequest of(Model model, Local.StartGeneration job, @Nullable ImageChat pictures) {
+    static PreparedRequest of(ServedModel model, Local.StartGeneration job, @Nullable ImageChat pictures) {
         if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)) {
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);
@@ -53,7 +53,7 @@ record PreparedRequest(
     }
 
     private static PreparedRequest of(
-            Model model, Local.Prompt asked, List<Integer> prompt, Sampling sampling, List<String> stop) {
+            ServedModel model, Local.Prompt asked, List<Integer> prompt, Sampling sampling, List<String> stop) {
         ChatFormat format = model.chat();
         if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
             return new PreparedRequest(
@@ -83,7 +83,7 @@ record PreparedRequest(
     }
 
     /** Bars the model's end tokens if the client wants that, as llama.cpp does. @throws CommandException if it cannot be done */
-    private PreparedRequest endingAt(Local.EndTokens wanted, Model model) {
+    private PreparedRequest endingAt(Local.EndTokens wanted, ServedModel model) {
         if (!wanted.ignoresOwn()) {
             return this;
         }
@@ -104,7 +104,7 @@ record PreparedRequest(
     }
 
     /** The request that another coordinator has journalled. */
-    private static PreparedRequest inherited(Model model, Frame.JournalBegun begun) {
+    private static PreparedRequest inherited(ServedModel model, Frame.JournalBegun begun) {
         String grammar = begun.sampling().grammar();
         Continuation from = Continuation.NONE;
         ToolSignatures tools = ToolSignatures.NONE;

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.command.CommandException;
 import shoal.verticles.bus.Local;
 import shoal.verticles.coordinator.images.ImageChat;
-import shoal.verticles.coordinator.model.Model;
+import shoal.verticles.coordinator.model.ServedModel;
 
 /** What is left of a prompt that was too long, and the words that tell its client so. */
 record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
@@ -31,7 +31,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
             Local.Truncation wanted,
             List<Integer> tokens,
             @Nullable ImageChat images,
-            Model model,
+            ServedModel model,
             int context) {
         int answer = Math.clamp(context / ANSWER_PART, 1, request.maxTokens() == 0 ? context : request.maxTokens());
         int limit = wanted.maxTokens() < context ? wanted.maxTokens() : context - answer;
@@ -48,7 +48,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
         };
     }
 
-    private static TruncatedPrompt text(List<Integer> tokens, int limit, boolean keepsStart, Model model) {
+    private static TruncatedPrompt text(List<Integer> tokens, int limit, boolean keepsStart, ServedModel model) {
         // A model needs its begin token, which is a control token and so has no text.
         int begin = limit > 1 && model.tokenizer().bytes(tokens.getFirst(), false).length == 0 ? 1 : 0;
         List<Integer> kept = keepsStart
@@ -62,8 +62,8 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
     }
 
     private static TruncatedPrompt chat(
-            Local.Prompt.Chat chat, @Nullable ImageChat images, int tokens, int limit, boolean isNamed, Model model) {
-        var turns = new Turns(chat.messages());
+            Local.Prompt.Chat chat, @Nullable ImageChat images, int tokens, int limit, boolean isNamed, ServedModel model) {
+        var turns = new ChatTruncationPoints(chat.messages());
         IntUnaryOperator size = cut -> images == null
                 ? model.encode(turns.from(cut, chat), null).size()
                 : images.prompt(turns.from(cut, images.marked())).tokens().size();

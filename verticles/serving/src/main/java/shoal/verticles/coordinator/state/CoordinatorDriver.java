@@ -23,16 +23,16 @@ import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.driver.StateMachineDriver;
 
 /** Runs the {@link Coordinator} once its model is known, and is every other part's way to it. One event loop. */
 public final class CoordinatorDriver {
     private final Vertx vertx;
     private final Context context;
-    private volatile @Nullable Model model;
+    private volatile @Nullable ServedModel model;
     private @Nullable Coordinator machine;
-    private @Nullable MachineDriver<CoordinatorInput, CoordinatorEffect> driver;
+    private @Nullable StateMachineDriver<CoordinatorInput, CoordinatorEffect> driver;
 
     /** Why the model is not found yet. */
     private String trouble = "it waits for the model's vocabulary file.";
@@ -44,13 +44,13 @@ public final class CoordinatorDriver {
 
     /** Call it on the verticle's own context. */
     public void begin(
-            Model found,
+            ServedModel found,
             Coordinator decides,
             Consumer<CoordinatorEffect> effects,
             BiConsumer<CoordinatorEffect, Throwable> failed) {
         model = found;
         machine = decides;
-        driver = new MachineDriver<>(vertx, decides, new EngineInput.Tick(), effects, failed);
+        driver = new StateMachineDriver<>(vertx, decides, new EngineInput.Tick(), effects, failed);
     }
 
     public void stop() {
@@ -87,16 +87,16 @@ public final class CoordinatorDriver {
     }
 
     /** Null until the model is known. */
-    public @Nullable Model model() {
+    public @Nullable ServedModel model() {
         return model;
     }
 
     /** Whether its model is known, and has this root. Any thread may ask. */
     public boolean isFor(@Nullable Hash256 root) {
-        return model instanceof Model known && known.manifest().modelRoot().equals(root);
+        return model instanceof ServedModel known && known.manifest().modelRoot().equals(root);
     }
 
-    public Model knownModel() {
+    public ServedModel knownModel() {
         return Objects.requireNonNull(model, "the model is not known yet");
     }
 
@@ -121,7 +121,7 @@ public final class CoordinatorDriver {
     }
 
     /** @throws CommandException with the reason, while requests are refused */
-    public Model serving() {
+    public ServedModel serving() {
         if (accepting() == null) {
             throw new CommandException(ErrorCode.NOT_READY, whyNotReady());
         }
@@ -133,7 +133,7 @@ public final class CoordinatorDriver {
     }
 
     public Frame.OnDuty onDuty() {
-        Duty duty = machine == null ? Duty.NOT_READY : machine.duty(MachineDriver.nowNanos());
+        Duty duty = machine == null ? Duty.NOT_READY : machine.duty(StateMachineDriver.nowNanos());
         String awaited = machine == null ? "" : machine.awaited();
         String reason = duty == Duty.SERVING || !awaited.isEmpty() ? awaited : whyNotReady();
         return new Frame.OnDuty(

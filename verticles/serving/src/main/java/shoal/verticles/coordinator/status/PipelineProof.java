@@ -22,10 +22,10 @@ import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.groups.GroupStates;
-import shoal.verticles.coordinator.groups.Groups;
-import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.nodes.Commands;
+import shoal.verticles.coordinator.groups.TensorParallelStatus;
+import shoal.verticles.coordinator.groups.TensorParallelController;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.requests.EngineDriver;
 
 /** Has every stage note what goes through it while some tokens are generated, so that a client can see that they all took part. */
@@ -35,24 +35,24 @@ public final class PipelineProof {
     private static final int TRACE_SECONDS = 90;
 
     private final EngineDriver engine;
-    private final Groups groups;
-    private final Commands commands;
+    private final TensorParallelController groups;
+    private final NodeCommandClient commands;
     private final Profile profile;
 
-    public PipelineProof(EngineDriver engine, Groups groups, Commands commands, Profile profile) {
+    public PipelineProof(EngineDriver engine, TensorParallelController groups, NodeCommandClient commands, Profile profile) {
         this.engine = engine;
         this.groups = groups;
         this.commands = commands;
         this.profile = profile;
     }
 
-    public Future<Local.Proof> prove(Model model, Pipeline through, Local.AskProof wish) {
+    public Future<Local.Proof> prove(ServedModel model, Pipeline through, Local.AskProof wish) {
         var nodes = new TreeSet<NodeId>();
         through.hops().forEach(hop -> nodes.add(hop.node().id()));
         List<Integer> prompt = model.tokens(
                 wish.prompt(), wish.tokens(), Sampling.GREEDY, model.config().contextLength());
         boolean hasGroups = !groups.formed().isEmpty();
-        var rounds = new ArrayList<List<Groups.Formed>>();
+        var rounds = new ArrayList<List<TensorParallelController.Formed>>();
         Supplier<Future<?>> countTwice = () -> hasGroups
                 ? groups.refresh()
                         .map(rounds::add)
@@ -73,7 +73,7 @@ public final class PipelineProof {
                                         done,
                                         receipts,
                                         capabilities,
-                                        hasGroups ? GroupStates.during(rounds, through) : List.of()))));
+                                        hasGroups ? TensorParallelStatus.during(rounds, through) : List.of()))));
     }
 
     /** A generation that is over. @param trouble why it broke, else empty */
@@ -113,7 +113,7 @@ public final class PipelineProof {
     }
 
     private Local.Proof proof(
-            Model model,
+            ServedModel model,
             Pipeline through,
             List<Integer> prompt,
             Done done,

@@ -23,15 +23,15 @@ import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Addresses;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.Model;
-import shoal.verticles.coordinator.nodes.Commands;
-import shoal.verticles.coordinator.nodes.Heartbeats;
-import shoal.verticles.coordinator.nodes.Members;
-import shoal.verticles.coordinator.placement.Placer;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
+import shoal.verticles.coordinator.nodes.HeartbeatMonitor;
+import shoal.verticles.coordinator.nodes.NodeDiscovery;
+import shoal.verticles.coordinator.placement.PlacementService;
 
 /**
  * Lists the machines, and what each does now. A lost one is not shown. A node that is too busy to answer, but not lost, is shown
@@ -41,12 +41,12 @@ public final class SwarmStatus {
     private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
     private final CommandBus bus;
-    private final Commands commands;
+    private final NodeCommandClient commands;
     private final Profile profile;
     private final NodeId self;
-    private final Members members;
-    private final Heartbeats watch;
-    private final Supplier<@Nullable Model> model;
+    private final NodeDiscovery members;
+    private final HeartbeatMonitor watch;
+    private final Supplier<@Nullable ServedModel> model;
     private final Supplier<@Nullable Pipeline> pipeline;
     private final Supplier<List<Local.GroupState>> groups;
     private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
@@ -54,12 +54,12 @@ public final class SwarmStatus {
 
     public SwarmStatus(
             CommandBus bus,
-            Commands commands,
+            NodeCommandClient commands,
             Profile profile,
             NodeId self,
-            Members members,
-            Heartbeats watch,
-            Supplier<@Nullable Model> model,
+            NodeDiscovery members,
+            HeartbeatMonitor watch,
+            Supplier<@Nullable ServedModel> model,
             Supplier<@Nullable Pipeline> pipeline,
             Supplier<List<Local.GroupState>> groups) {
         this.bus = bus;
@@ -113,7 +113,7 @@ public final class SwarmStatus {
     /** Roles are listed in the DHT. A lookup waits long for one that has just died, which is when people look here. */
     private Future<List<NodeId>> lookUp() {
         return bus.ask(
-                        Addresses.FIND_PROVIDERS,
+                        BusAddresses.FIND_PROVIDERS,
                         new Local.FindProviders(
                                 DhtKeys.cluster(profile.cluster().name())))
                 .onSuccess(found -> listed = found)
@@ -201,13 +201,13 @@ public final class SwarmStatus {
                                 machine.loaded().stream()
                                         .mapToLong(Result.LoadedShard::memoryBytes)
                                         .sum()),
-                        model.get() instanceof Model known ? Placer.tokensPerSecond(known, machine) : 0,
+                        model.get() instanceof ServedModel known ? PlacementService.tokensPerSecond(known, machine) : 0,
                         machine.onBattery(),
                         machine.inUse()));
     }
 
     private boolean isOfModel(Result.LoadedShard loaded) {
-        return !(model.get() instanceof Model known)
+        return !(model.get() instanceof ServedModel known)
                 || known.manifest().shards().stream()
                         .anyMatch(shard -> shard.piecesRoot().equals(loaded.piecesRoot()));
     }

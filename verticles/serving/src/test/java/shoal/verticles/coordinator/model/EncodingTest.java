@@ -17,10 +17,10 @@ class EncodingTest {
     void rowsWithTokenIdsAreNotRounded() throws IOException {
         try (ModelFile file = ModelFile.open(TinyModels.file("deepseek4"))) {
             ModelLayout layout = Architectures.layout(file.header());
-            assertEquals(F32, Model.encoding(F16_SCALED, layout, 1));
+            assertEquals(F32, ServedModel.encoding(F16_SCALED, layout, 1));
             assertEquals(
                     F16_SCALED,
-                    Model.encoding(
+                    ServedModel.encoding(
                             F16_SCALED,
                             layout,
                             Architectures.config(file.header()).layers() - 1));

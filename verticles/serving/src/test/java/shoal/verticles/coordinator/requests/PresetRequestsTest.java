@@ -32,7 +32,7 @@ final class PresetRequestsTest {
 
     @Test
     void aRequestsOwnLimitAndStopTextsReplaceThePresets() {
-        assertEquals(request(9, "User:"), Requests.withPreset(request(0, ""), PRESET));
-        assertEquals(request(20, "."), Requests.withPreset(request(20, "."), PRESET));
+        assertEquals(request(9, "User:"), RequestPreprocessor.withPreset(request(0, ""), PRESET));
+        assertEquals(request(20, "."), RequestPreprocessor.withPreset(request(20, "."), PRESET));
     }
 }

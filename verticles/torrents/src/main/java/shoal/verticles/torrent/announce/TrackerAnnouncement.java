@@ -13,7 +13,7 @@ import shoal.codec.tracker.AnnounceEvent;
 import shoal.codec.tracker.AnnounceReply;
 import shoal.codec.tracker.AnnounceRequest;
 import shoal.codec.tracker.AnnounceSchedule;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Swarm;
 
@@ -28,7 +28,7 @@ final class TrackerAnnouncement implements Announcement {
     private final TrackerTransport transport;
     private final TrackerNews news;
     private final int key;
-    private final MachineDriver<AnnounceSchedule.Input, AnnounceSchedule.Effect> schedule;
+    private final StateMachineDriver<AnnounceSchedule.Input, AnnounceSchedule.Effect> schedule;
     private final Promise<Void> ended = Promise.promise();
     private String trackerId = "";
     private String state = "has not answered yet";
@@ -43,7 +43,7 @@ final class TrackerAnnouncement implements Announcement {
         this.transport = transport;
         this.news = news;
         this.key = key;
-        schedule = new MachineDriver<>(
+        schedule = new StateMachineDriver<>(
                 vertx, new AnnounceSchedule(new SplittableRandom()), new AnnounceSchedule.Tick(), this::carryOut);
     }
 

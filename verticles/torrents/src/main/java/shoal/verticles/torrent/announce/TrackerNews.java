@@ -5,13 +5,13 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.regex.Pattern;
 import shoal.codec.base.Bounds;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.RateLimitedLog;
 
 /** Logs what happens to trackers once, however many torrents name them, and keeps passkeys out of it. */
 final class TrackerNews {
     private static final int SHORTEST_SECRET = 6;
 
-    private final PeerLog log = new PeerLog(TrackerNews.class);
+    private final RateLimitedLog log = new RateLimitedLog(TrackerNews.class);
 
     /** The number of announcements that fail, by tracker. */
     private final Map<String, Integer> failing = new HashMap<>();

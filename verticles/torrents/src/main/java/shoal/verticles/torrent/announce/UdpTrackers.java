@@ -16,7 +16,7 @@ import shoal.codec.base.PeerAddress;
 import shoal.codec.tracker.AnnounceReply;
 import shoal.codec.tracker.AnnounceRequest;
 import shoal.codec.tracker.UdpAnnounce;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.udp.UdpSocket;
 
 /** Announces by UDP, from a socket that is opened when the first such tracker is named. */
@@ -25,7 +25,7 @@ final class UdpTrackers implements TrackerTransport {
 
     private final Context context;
     private final SecureRandom random = new SecureRandom();
-    private final Map<Key, MachineDriver<UdpAnnounce.Input, UdpAnnounce.Effect>> running = new HashMap<>();
+    private final Map<Key, StateMachineDriver<UdpAnnounce.Input, UdpAnnounce.Effect>> running = new HashMap<>();
 
     /** Which of a name's addresses is asked. It moves on when one stays silent. */
     private final Map<Endpoint, Integer> choices = new HashMap<>();
@@ -67,7 +67,7 @@ final class UdpTrackers implements TrackerTransport {
         Promise<AnnounceReply> reply = Promise.promise();
         var key = new Key(to, random.nextInt());
         var machine = new UdpAnnounce(tracker, request, key.transaction, to.isV6());
-        var driver = new MachineDriver<>(context.owner(), machine, new UdpAnnounce.Tick(), effect -> {
+        var driver = new StateMachineDriver<>(context.owner(), machine, new UdpAnnounce.Tick(), effect -> {
             switch (effect) {
                 case UdpAnnounce.Send(ByteBuffer datagram) -> from.send(to, datagram);
                 case UdpAnnounce.Replied(AnnounceReply said) -> reply.complete(TrackerTransport.believed(said, to));
@@ -84,7 +84,7 @@ final class UdpTrackers implements TrackerTransport {
 
     @Override
     public void close() {
-        running.values().forEach(MachineDriver::stop);
+        running.values().forEach(StateMachineDriver::stop);
         if (socket != null) {
             socket.close();
         }

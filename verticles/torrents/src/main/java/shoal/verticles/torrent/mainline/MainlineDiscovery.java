@@ -17,7 +17,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.mainline.MainlineNode;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Discovery;
 import shoal.verticles.torrent.spi.Swarm;
@@ -33,7 +33,7 @@ public final class MainlineDiscovery implements Discovery {
     private final UdpSocket socket;
     private final List<Endpoint> routers;
     private final boolean readOnly;
-    private final MachineDriver<MainlineNode.Input, MainlineNode.Effect> node;
+    private final StateMachineDriver<MainlineNode.Input, MainlineNode.Effect> node;
     private final Map<Hash160, List<Tracked>> tracked = new HashMap<>();
     private final Set<PeerAddress> resolved = new LinkedHashSet<>();
     private int resolving;
@@ -50,7 +50,7 @@ public final class MainlineDiscovery implements Discovery {
         this.readOnly = readOnly;
         this.routers = routers;
         var machine = new MainlineNode(socket.speaks(false), socket.speaks(true), readOnly, new SecureRandom());
-        node = new MachineDriver<>(vertx, machine, new MainlineNode.Tick(), this::carryOut);
+        node = new StateMachineDriver<>(vertx, machine, new MainlineNode.Tick(), this::carryOut);
         socket.add((from, datagram) -> {
             if (datagram.get(datagram.position()) == 'd') {
                 node.feed(new MainlineNode.Received(from, datagram));

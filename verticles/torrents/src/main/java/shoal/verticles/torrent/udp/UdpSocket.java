@@ -24,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.RateLimitedLog;
 
 /**
  * A non-blocking UDP socket that is read and written on one context; a thread of its own only waits for it to become
@@ -51,7 +51,7 @@ public final class UdpSocket {
     private final InetSocketAddress bound;
     private final ByteBuffer incoming = ByteBuffer.allocateDirect(65_536);
     private final List<Receiver> receivers = new ArrayList<>();
-    private final PeerLog faults = new PeerLog(UdpSocket.class);
+    private final RateLimitedLog faults = new RateLimitedLog(UdpSocket.class);
     private final Semaphore drained = new Semaphore(0);
 
     /** @throws IOException if the address cannot be bound */

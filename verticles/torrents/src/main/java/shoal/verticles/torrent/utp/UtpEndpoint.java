@@ -18,8 +18,8 @@ import shoal.codec.base.Quota;
 import shoal.codec.base.Throttle;
 import shoal.codec.utp.UtpConnection;
 import shoal.codec.utp.UtpPacket;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Dialer;
 import shoal.verticles.torrent.udp.UdpSocket;
@@ -48,7 +48,7 @@ public final class UtpEndpoint implements Dialer {
     private final Map<Key, UtpStream> streams = new HashMap<>();
     private final LinkedHashSet<UtpStream> halfOpen = new LinkedHashSet<>();
     private final Set<UtpStream> touched = new LinkedHashSet<>();
-    private final PeerLog faults = new PeerLog(UtpEndpoint.class);
+    private final RateLimitedLog faults = new RateLimitedLog(UtpEndpoint.class);
     private final Quota<String> opening = new Quota<>(Integer.MAX_VALUE, MAX_HALF_OPEN_OF_ONE);
     private final Quota<String> accepted = new Quota<>(MAX_ACCEPTED, MAX_ACCEPTED_OF_ONE);
     private final Throttle<String> resets = new Throttle<>(RESETS_PER_SECOND, RESETS_PER_SECOND);
@@ -119,7 +119,7 @@ public final class UtpEndpoint implements Dialer {
             touched.add(stream);
         } else if (packet.type() != UtpPacket.Type.RESET
                 && packet.type() != UtpPacket.Type.STATE
-                && resets.allows("", MachineDriver.nowNanos())) {
+                && resets.allows("", StateMachineDriver.nowNanos())) {
             send(from, packet.reset());
         }
     }

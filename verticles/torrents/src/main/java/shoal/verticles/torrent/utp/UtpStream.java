@@ -11,7 +11,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.utp.UtpConnection;
 import shoal.codec.utp.UtpPacket;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 
 /** Drives one {@link UtpConnection}. */
@@ -21,7 +21,7 @@ final class UtpStream implements ByteStream {
     private final Context context;
     private final PeerAddress peer;
     private final Consumer<UtpPacket> wire;
-    private final MachineDriver<UtpConnection.Input, UtpConnection.Effect> connection;
+    private final StateMachineDriver<UtpConnection.Input, UtpConnection.Effect> connection;
     private final Promise<ByteStream> connected = Promise.promise();
     private final Promise<Void> ended = Promise.promise();
     private final ArrayDeque<Promise<Void>> writes = new ArrayDeque<>();
@@ -34,7 +34,7 @@ final class UtpStream implements ByteStream {
         this.context = context;
         this.peer = peer;
         this.wire = wire;
-        connection = new MachineDriver<>(context.owner(), machine, TICK, this::carryOut);
+        connection = new StateMachineDriver<>(context.owner(), machine, TICK, this::carryOut);
     }
 
     Future<ByteStream> connected() {

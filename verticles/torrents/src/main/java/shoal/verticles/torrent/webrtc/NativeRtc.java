@@ -13,7 +13,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import shoal.bridge.library.LibraryLoading;
 import shoal.verticles.config.IceServers;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.RateLimitedLog;
 
 /**
  * WebRTC by webrtc-java. Its calls wait for its own threads, and its callbacks must not wait at all, so one thread of ours makes all
@@ -27,7 +27,7 @@ final class NativeRtc implements Rtc {
     /** The library sends a buffer's whole capacity, so each message is copied to a slice of this one. */
     final ByteBuffer staging = ByteBuffer.allocateDirect(MAX_MESSAGE);
 
-    private final PeerLog log = new PeerLog(NativeRtc.class);
+    private final RateLimitedLog log = new RateLimitedLog(NativeRtc.class);
     private final Context context;
     private final ScheduledExecutorService thread = new ScheduledThreadPoolExecutor(
             1, Thread.ofPlatform().daemon().name("webrtc").factory(), new ThreadPoolExecutor.DiscardPolicy());

@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.spi.Swarm;
 
@@ -46,7 +46,7 @@ final class TabLink implements Rtc.Listener, ByteStream {
     private @Nullable ControlChannel control;
     private boolean isOpen;
     private boolean mayBeRelayed;
-    private long deadlineNanos = MachineDriver.nowNanos() + SETUP_NANOS;
+    private long deadlineNanos = StateMachineDriver.nowNanos() + SETUP_NANOS;
     private long statsAtNanos;
 
     TabLink(Tabs tabs, Swarm swarm, boolean initiator) {
@@ -75,7 +75,7 @@ final class TabLink implements Rtc.Listener, ByteStream {
 
     private Future<Void> learn(Hash160 from, String sdp) {
         peer = from;
-        deadlineNanos = MachineDriver.nowNanos() + SETUP_NANOS;
+        deadlineNanos = StateMachineDriver.nowNanos() + SETUP_NANOS;
         if (sdp.length() > MAX_SDP_LENGTH
                 || !sdp.startsWith("v=0")
                 || !sdp.contains("\nm=application ")
@@ -184,7 +184,7 @@ final class TabLink implements Rtc.Listener, ByteStream {
     }
 
     private void charge(Hash160 id, Rtc.Relayed relayed) {
-        long now = MachineDriver.nowNanos();
+        long now = StateMachineDriver.nowNanos();
         statsAtNanos = relayed.now() ? now : now + DIRECT_STATS_NANOS;
         long fresh = relayed.bytesByPair().entrySet().stream()
                 .mapToLong(pair -> Math.max(0, pair.getValue() - relayCounted.getOrDefault(pair.getKey(), 0L)))
@@ -238,7 +238,7 @@ final class TabLink implements Rtc.Listener, ByteStream {
         LOG.debug("WebRTC peer {} of {}: {}", peer, swarm.name(), reason);
         if (control != null && isOpen) {
             control.close(reason);
-            deadlineNanos = MachineDriver.nowNanos() + LINGER_NANOS;
+            deadlineNanos = StateMachineDriver.nowNanos() + LINGER_NANOS;
         } else {
             abort();
         }

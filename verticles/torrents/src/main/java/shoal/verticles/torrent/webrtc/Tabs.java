@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Throttle;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.MachineDriver;
-import shoal.verticles.driver.PeerLog;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.driver.RateLimitedLog;
 
 /** The WebRTC connections of all swarms, and the limits that they share. */
 final class Tabs {
@@ -23,7 +23,7 @@ final class Tabs {
     private static final int MAX_UNCONNECTED = 64;
     private static final int READ_BYTES = 256 << 10;
 
-    final PeerLog log = new PeerLog(Tabs.class);
+    final RateLimitedLog log = new RateLimitedLog(Tabs.class);
     private final Vertx vertx;
     private final Rtc rtc;
     private final Profile profile;
@@ -47,7 +47,7 @@ final class Tabs {
     Rtc.Connection connect(TabLink link) {
         if (links.isEmpty()) {
             timer = vertx.setPeriodic(
-                    TICK_MILLIS, _ -> log.forEach(links, each -> each.tick(MachineDriver.nowNanos())));
+                    TICK_MILLIS, _ -> log.forEach(links, each -> each.tick(StateMachineDriver.nowNanos())));
         }
         links.add(link);
         return rtc.connect(
@@ -93,7 +93,7 @@ final class Tabs {
 
     /** Logs the same line at most once a minute. */
     void warn(String line) {
-        if (warnings.allows(line, MachineDriver.nowNanos())) {
+        if (warnings.allows(line, StateMachineDriver.nowNanos())) {
             log.warn("{}", line);
         }
     }

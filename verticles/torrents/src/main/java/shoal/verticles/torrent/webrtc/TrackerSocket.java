@@ -20,7 +20,7 @@ import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
 import shoal.codec.tracker.AnnounceEvent;
 import shoal.codec.tracker.SocketAnnouncer;
-import shoal.verticles.driver.MachineDriver;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.Hearsay;
 import shoal.verticles.torrent.spi.Swarm;
 import shoal.verticles.torrent.tcp.Hangup;
@@ -54,7 +54,7 @@ final class TrackerSocket {
     private final WebSocketClient client;
     private final URI address;
     private final Tabs tabs;
-    private final MachineDriver<SocketAnnouncer.Input<Entry>, SocketAnnouncer.Effect<Entry>> driver;
+    private final StateMachineDriver<SocketAnnouncer.Input<Entry>, SocketAnnouncer.Effect<Entry>> driver;
     private final Map<Hash160, Entry> entries = new HashMap<>();
     private @Nullable WebSocket socket;
     private int attempt;
@@ -65,7 +65,7 @@ final class TrackerSocket {
         this.client = client;
         this.address = address;
         this.tabs = tabs;
-        driver = new MachineDriver<>(vertx, new SocketAnnouncer<>(), new SocketAnnouncer.Tick<>(), this::carryOut);
+        driver = new StateMachineDriver<>(vertx, new SocketAnnouncer<>(), new SocketAnnouncer.Tick<>(), this::carryOut);
     }
 
     /** The rest of an address may hold a passkey. */

@@ -1,0 +1,150 @@
+package shoal.verticles.bus;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import com.hazelcast.client.HazelcastClient;
+import com.hazelcast.client.config.ClientConfig;
+import com.hazelcast.internal.serialization.Data;
+import com.hazelcast.internal.serialization.SerializationService;
+import com.hazelcast.nio.ObjectDataInput;
+import com.hazelcast.nio.ObjectDataOutput;
+import com.hazelcast.nio.serialization.DataSerializable;
+import com.hazelcast.nio.serialization.genericrecord.GenericRecord;
+import com.hazelcast.nio.serialization.genericrecord.GenericRecordBuilder;
+import com.hazelcast.spi.exception.TargetNotMemberException;
+import com.hazelcast.spi.impl.SerializationServiceSupport;
+import io.vertx.core.VertxOptions;
+import io.vertx.core.internal.VertxInternal;
+import io.vertx.spi.cluster.hazelcast.HazelcastClusterManager;
+import java.io.IOException;
+import java.io.Serializable;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import shoal.codec.base.Endpoint;
+import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.identity.Identity;
+
+@Timeout(120)
+class ClusteredEventBusTest {
+    private static final ClusterSecret SECRET =
+            ClusterSecret.of("sixteen bytes or more".getBytes(StandardCharsets.UTF_8));
+
+    @Test
+    void aRestartedMemberTakesItsOldPortAndTellsItsPublicAddress() throws IOException {
+        int port = portWithALingeringConnection();
+        ClusteredEventBus cluster = ClusteredEventBus.join(
+                        new VertxOptions(),
+                        new ClusteredEventBus.Settings(
+                                Identity.create().nodeId(),
+                                "restart",
+                                "127.0.0.1",
+                                port,
+                                0,
+                                List.of(),
+                                null,
+                                "127.0.0.2"))
+                .await();
+        try {
+            assertEquals(List.of(new Endpoint("127.0.0.2", port)), cluster.members());
+            assertEquals("127.0.0.2", cluster.busAddress().host());
+        } finally {
+            cluster.leave().await();
+        }
+    }
+
+    private static ClusteredEventBus found() throws IOException {
+        var settings = new ClusteredEventBus.Settings(
+                Identity.create().nodeId(),
+                "closed",
+                "127.0.0.1",
+                portWithALingeringConnection(),
+                0,
+                List.of(),
+                SECRET);
+        return ClusteredEventBus.join(new VertxOptions(), settings).await();
+    }
+
+    @Test
+    void aClientThatKnowsTheClustersNameIsNotTaken() throws IOException {
+        ClusteredEventBus cluster = found();
+        try {
+            Endpoint member = cluster.members().getFirst();
+            var client = new ClientConfig().setClusterName("closed");
+            client.getNetworkConfig().addAddress(member.toString());
+            client.getConnectionStrategyConfig().getConnectionRetryConfig().setClusterConnectTimeoutMillis(0);
+            assertThrows(
+                    IllegalStateException.class,
+                    () -> HazelcastClient.newHazelcastClient(client).shutdown());
+            for (String opening : List.of("GET /hazelcast/health HTTP/1.1\r\n\r\n", "stats\r\n")) {
+                try (var socket = new Socket(member.host(), member.port())) {
+                    socket.getOutputStream().write(opening.getBytes(StandardCharsets.US_ASCII));
+                    String answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
+                    assertFalse(answer.contains("HTTP") || answer.contains("STAT"), answer);
+                } catch (SocketException reset) {
+                    assertEquals("Connection reset", reset.getMessage());
+                }
+            }
+        } finally {
+            cluster.leave().await();
+        }
+    }
+
+    /** In each of Hazelcast's formats that names a class. */
+    @Test
+    void onlyListedClassesAreDeserialised() throws IOException {
+        ClusteredEventBus cluster = found();
+        try {
+            var manager = (HazelcastClusterManager) ((VertxInternal) cluster.vertx()).clusterManager();
+            SerializationService bytes =
+                    ((SerializationServiceSupport) manager.getHazelcastInstance()).getSerializationService();
+            for (Object unlisted : List.of(new Serialised(), new Streamed(), Thread.State.NEW)) {
+                Data data = bytes.toData(unlisted);
+                Throwable failure =
+                        assertThrows(RuntimeException.class, () -> bytes.toObject(data), unlisted::toString);
+                while (!(failure instanceof SecurityException)) {
+                    failure = Objects.requireNonNull(failure.getCause(), failure::toString);
+                }
+            }
+            var compact =
+                    GenericRecordBuilder.compact(Compacted.class.getName()).setInt32("number", 1);
+            assertInstanceOf(GenericRecord.class, bytes.toObject(bytes.toData(compact.build())));
+            var retry = new TargetNotMemberException("it has left");
+            retry.addSuppressed(new IllegalStateException(new IOException()));
+            assertEquals(retry.toString(), bytes.toObject(bytes.toData(retry)).toString());
+        } finally {
+            cluster.leave().await();
+        }
+    }
+
+    record Serialised() implements Serializable {}
+
+    record Compacted(int number) {}
+
+    record Streamed() implements DataSerializable {
+        @Override
+        public void writeData(ObjectDataOutput out) {}
+
+        @Override
+        public void readData(ObjectDataInput in) {}
+    }
+
+    /** The side that closes first keeps the connection in TIME_WAIT. */
+    private static int portWithALingeringConnection() throws IOException {
+        try (var server = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"));
+                var client = new Socket(server.getInetAddress(), server.getLocalPort())) {
+            server.accept().close();
+            assertEquals(-1, client.getInputStream().read());
+            return server.getLocalPort();
+        }
+    }
+}

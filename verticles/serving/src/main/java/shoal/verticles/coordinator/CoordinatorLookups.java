@@ -1,0 +1,206 @@
+package shoal.verticles.coordinator;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Contact;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Abilities;
+import shoal.codec.command.Result;
+import shoal.codec.draft.LongestMatch;
+import shoal.codec.draft.Proposal;
+import shoal.codec.internal.serving.KvTransport;
+import shoal.codec.metainfo.ModelManifest;
+import shoal.codec.pipeline.EmbeddingQueue;
+import shoal.codec.pipeline.Offloading;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.Way;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.LayerHolders;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.serving.Surroundings;
+import shoal.codec.wire.ActivationType;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.groups.TensorParallelTrust;
+import shoal.verticles.coordinator.model.DraftThread;
+import shoal.verticles.coordinator.model.EmbeddingPreprocessor;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.nodes.NodeDiscovery;
+import shoal.verticles.coordinator.placement.PrefillNodeFinder;
+import shoal.verticles.coordinator.prefixes.QuicKvTransport;
+import shoal.verticles.coordinator.requests.EngineDriver;
+import shoal.verticles.peer.PeerNetwork;
+
+/** Answers a {@link Coordinator}'s look-ups from the model's header, the profile and the nodes' reports. One event loop. */
+record CoordinatorLookups(
+        ServedModel model,
+        Profile profile,
+        PeerNetwork endpoint,
+        NodeDiscovery members,
+        TensorParallelTrust groups,
+        DraftThread drafts,
+        PrefillNodeFinder readers,
+        QuicKvTransport caches,
+        IntSupplier reach)
+        implements Surroundings {
+    private static final Duration STALL = Duration.ofSeconds(60);
+    private static final String WARM_UP_PROMPT = "Chapter 1. Once upon a time";
+
+    /** The prefix cache keeps the KV caches of this many finished generations. */
+    private static final int MAX_KEPT = 16;
+
+    Coordinator.Settings settings(boolean warmsUp) {
+        Profile.Coordinator wishes = profile.coordinator();
+        EmbeddingPreprocessor embedder = model.embedder();
+        var engine = new EngineSettings(
+                model.name(),
+                model.manifest().modelRoot(),
+                model.config().contextLength(),
+                model.tokenizer().endOfGeneration(),
+                new Scheduler.Settings(
+                        Math.max(0, model.tokenizer().beginOfText()),
+                        wishes.sequences(),
+                        wishes.queue(),
+                        MAX_KEPT,
+                        STALL),
+                embedder == null
+                        ? null
+                        : new EmbeddingQueue.Settings(
+                                embedder.pooling().width(),
+                                embedder.pooling().readsInParts(),
+                                wishes.sequences() + wishes.queue(),
+                                STALL),
+                wishes.drafting(),
+                profile.prefix().minTokens(),
+                new EngineSettings.Auditing(
+                        profile.audit().effectivePercent() > 0,
+                        profile.audit().tokens(),
+                        profile.audit().hold()));
+        return new Coordinator.Settings(
+                engine,
+                new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()),
+                embedder != null
+                        ? null
+                        : new Coordinator.WarmUp(
+                                model.encode(new Local.Prompt.Text(WARM_UP_PROMPT), true, true),
+                                model.manifest().shards().stream()
+                                        .mapToLong(ModelManifest.Shard::size)
+                                        .sum(),
+                                Duration.ofSeconds(warmsUp ? wishes.warmUpSeconds() : 0)));
+    }
+
+    @Override
+    public Contact self() {
+        return endpoint.contact();
+    }
+
+    @Override
+    public long nextId() {
+        return EngineDriver.newId();
+    }
+
+    @Override
+    public boolean trusts(NodeId node) {
+        return profile.coordinator().trusts(node);
+    }
+
+    @Override
+    public boolean mayHaveInexactHelpers(Set<NodeId> nodes) {
+        return groups.mayBeInexact(nodes);
+    }
+
+    @Override
+    public @Nullable Pipeline pipeline(Way route) {
+        var hops = new ArrayList<Pipeline.Hop>();
+        for (ModelManifest.Shard shard : model.cutAs(route.cut()).manifest().shards()) {
+            Result.Capabilities node = members.get(route.nodes().get(shard.index()));
+            if (node == null) {
+                return null;
+            }
+            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels(), node.activations()));
+        }
+        return new Pipeline(route.epoch(), hops);
+    }
+
+    @Override
+    public ActivationType activations(int layer) {
+        return ServedModel.encoding(profile.coordinator().activationType(), model.layout(), layer);
+    }
+
+    @Override
+    public int rowWidth(int layer) {
+        return model.layout().rowWidth(layer);
+    }
+
+    @Override
+    public @Nullable Proposal lookUp(int[] text, int size) {
+        return LongestMatch.propose(text, size);
+    }
+
+    @Override
+    public boolean hasDraftModel() {
+        return drafts.hasModel();
+    }
+
+    @Override
+    public String text(List<Integer> tokens) {
+        return model.text(tokens);
+    }
+
+    @Override
+    public LayerHolders holders(Pipeline answering) {
+        return readers.among(members.working(), answering);
+    }
+
+    @Override
+    public boolean sharesPages(NodeId node) {
+        return members.working().stream()
+                .anyMatch(
+                        each -> each.node().equals(node) && each.architectures().contains(Abilities.SHARED_PAGES));
+    }
+
+    @Override
+    public int longestContext() {
+        return reach.getAsInt();
+    }
+
+    /** Only a mixture's weights cross a device's bus for each chunk. */
+    @Override
+    public boolean usesDevices(Pipeline stages) {
+        return model.isMixture()
+                && stages.nodes().stream()
+                        .map(members::get)
+                        .anyMatch(node ->
+                                node != null && Offloading.bytesOnGpu(node.devices(), node.kernels(), 0, 1) > 0);
+    }
+
+    @Override
+    public boolean isInUse(NodeId node) {
+        return members.get(node) instanceof Result.Capabilities known && known.inUse();
+    }
+
+    @Override
+    public String nameOf(NodeId node) {
+        return members.get(node) instanceof Result.Capabilities known
+                        && !known.name().isEmpty()
+                ? known.name()
+                : Surroundings.super.nameOf(node);
+    }
+
+    @Override
+    public KvTransport openKvNetwork() {
+        return caches.open();
+    }
+
+    /** Whoever names a number of nodes has asked for one pipeline through them. */
+    @Override
+    public boolean allowsReplicas() {
+        return profile.coordinator().replicas() && profile.coordinator().nodes() == 1;
+    }
+}

@@ -1,0 +1,555 @@
+package shoal.verticles.coordinator;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.command.Command;
+import shoal.codec.command.CommandException;
+import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertShare;
+import shoal.codec.pipeline.Liveness;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.MixturePlanner;
+import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.Standing;
+import shoal.codec.pipeline.Succession;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Pipeline;
+import shoal.codec.wire.Availability;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.BusAddresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.audits.Audits;
+import shoal.verticles.coordinator.groups.TensorParallelPlanning;
+import shoal.verticles.coordinator.groups.TensorParallelAssignments;
+import shoal.verticles.coordinator.groups.TensorParallelController;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.model.ModelFinder;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
+import shoal.verticles.coordinator.nodes.HeartbeatMonitor;
+import shoal.verticles.coordinator.nodes.NodeDiscovery;
+import shoal.verticles.coordinator.placement.ExpertAssignments;
+import shoal.verticles.coordinator.placement.PlacementService;
+import shoal.verticles.coordinator.placement.ShardLoadClient;
+import shoal.verticles.coordinator.prefixes.QuicKvTransport;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.driver.BackoffTimer;
+import shoal.verticles.peer.PeerNetwork;
+
+/** Tells the coordinator what happens to nodes, and carries out its plans and loads. One event loop. */
+final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.Listener, Audits.Listener {
+    private static final Logger LOG = LoggerFactory.getLogger(PlacementDriver.class);
+
+    private static final long GROUPS_MILLIS = 5_000;
+    private static final long GROUPS_REST_MILLIS = 120_000;
+
+    private final Vertx vertx;
+    private final PeerNetwork endpoint;
+    private final CommandBus bus;
+    private final NodeCommandClient commands;
+    private final CoordinatorDriver driver;
+    private final HeartbeatMonitor watch;
+    private final NodeDiscovery members;
+    private final ShardLoadClient loading;
+    private final Audits audits;
+    private final QuicKvTransport prefixes;
+    private final PlacementService placing;
+    private final ExpertAssignments expertAssignments;
+    private final TensorParallelController groups;
+    private final KvCacheTypeUpdater cache;
+    private boolean fitsAlone;
+    private int expectedNodes;
+
+    PlacementDriver(
+            PeerNetwork endpoint,
+            CommandBus bus,
+            Profile profile,
+            NodeCommandClient commands,
+            ModelFinder finder,
+            TensorParallelAssignments orders,
+            KvCacheTypeUpdater cache,
+            CoordinatorDriver driver) {
+        this.vertx = endpoint.vertx();
+        this.endpoint = endpoint;
+        this.bus = bus;
+        this.commands = commands;
+        this.driver = driver;
+        this.cache = cache;
+        placing = new PlacementService(
+                vertx,
+                endpoint,
+                bus,
+                commands,
+                profile,
+                cache.choice,
+                () -> driver.state() == null ? 0 : state().neededContext());
+        expertAssignments = new ExpertAssignments(commands, profile);
+        watch = new HeartbeatMonitor(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
+        members = new NodeDiscovery(vertx, bus, commands, profile, watch, this);
+        audits = new Audits(vertx, endpoint, bus, profile, driver, members, this);
+        prefixes = new QuicKvTransport(endpoint, profile, driver, audits.bans()::isBarred);
+        members.bar(audits.bans()::isBarred);
+        members.exclude(node -> driver.engine() != null && !state().succession().mayUse(node));
+        loading = new ShardLoadClient(endpoint, bus, commands, members, finder);
+        groups = new TensorParallelController(
+                endpoint,
+                members,
+                orders,
+                new TensorParallelPlanning(
+                        endpoint,
+                        placing,
+                        profile,
+                        members,
+                        expertAssignments,
+                        orders.links(),
+                        () -> driver.state() instanceof Coordinator state && state.requestCount() > 0),
+                this::layout);
+        audits.oversee(groups);
+    }
+
+    /** Gets to know the nodes; another coordinator may give the work meanwhile. */
+    Future<?> start() {
+        loading.start();
+        var reviews = new BackoffTimer(vertx, GROUPS_MILLIS, GROUPS_REST_MILLIS, () -> {
+            groups.review();
+            return driver.state() instanceof Coordinator state
+                    && (state.upkeep().looksForBetter() || !groups.formed().isEmpty());
+        });
+        bus.listen(BusAddresses.BUSY, _ -> reviews.wake());
+        bus.listen(BusAddresses.MILESTONE, _ -> reviews.wake());
+        bus.listen(BusAddresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
+        bus.onNews(Command.ShardDamaged.class, this::damaged);
+        bus.onNews(Command.ShardProgress.class, (node, progress) -> feed(new UpkeepInput.Fetching(node, progress)));
+        // A standby learns in this way where the spares are.
+        bus.onNews(Command.ShardLoaded.class, (node, _) -> {
+            if (driver.engine() == null && members.get(node) != null) {
+                members.update(node).onSuccess(_ -> described(node));
+            }
+        });
+        Future<?> counted = bus.picture(false)
+                .onSuccess(swarm -> expectedNodes = (int) swarm.inventory().members().stream()
+                        .filter(member -> member.right().includes(Right.COMPUTE))
+                        .count());
+        return Future.join(audits.start(), counted).otherwiseEmpty().andThen(_ -> members.start());
+    }
+
+    void stop() {
+        watch.stop();
+        groups.stop();
+    }
+
+    Future<?> learnDisks(ServedModel model) {
+        return placing.learnDisks(model);
+    }
+
+    /** The coordinator has begun, and has heard of no node yet. */
+    void found(ServedModel known) {
+        members.require(known.needs());
+        state().upkeep()
+                .expect(
+                        expectedNodes,
+                        id -> members.get(id) instanceof Result.Capabilities node ? PlacementService.kindOf(node) : "");
+        cache.review();
+        feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
+        members.ids().forEach(this::joined);
+    }
+
+    private Coordinator state() {
+        return Objects.requireNonNull(driver.state(), "the model is not known yet");
+    }
+
+    private Epoch epoch() {
+        return driver.state() == null ? new Epoch(0) : state().upkeep().epoch();
+    }
+
+    int longestContext() {
+        return placing.longestContext();
+    }
+
+    void reviewContext() {
+        placing.reviewContext(known(), members.working());
+    }
+
+    QuicKvTransport prefixes() {
+        return prefixes;
+    }
+
+    Audits audits() {
+        return audits;
+    }
+
+    TensorParallelController groups() {
+        return groups;
+    }
+
+    /** Whether the last plan would have succeeded without the other models. */
+    boolean fitsAlone() {
+        return fitsAlone;
+    }
+
+    ShardLoadClient loads() {
+        return loading;
+    }
+
+    NodeDiscovery members() {
+        return members;
+    }
+
+    HeartbeatMonitor watch() {
+        return watch;
+    }
+
+    private TensorParallelPlanning.@Nullable Layout layout() {
+        Pipeline through = driver.accepting();
+        return through == null
+                ? null
+                : TensorParallelPlanning.Layout.of(known(), through, state().upkeep().sequences());
+    }
+
+    /** How layers would be placed now, and what each node is worth. @throws CommandException if the model is not known yet */
+    Future<Local.PlanReply> plan(@Nullable Integer sequences) {
+        ServedModel known = driver.model();
+        if (known == null) {
+            throw new CommandException(driver.whyNotReady());
+        }
+        int count = sequences == null ? state().upkeep().sequences() : sequences;
+        return members.refresh()
+                .compose(_ -> placing.plan(known, members.working(), count, false, true))
+                .compose(planned -> report(planned, count));
+    }
+
+    /** Groups are told for the running pipeline, unless the plan is for another demand. */
+    private Future<Local.PlanReply> report(PlacementService.Planned planned, int sequences) {
+        TensorParallelPlanning.Layout running = layout();
+        TensorParallelPlanning.Layout layout = running != null && running.sequences() == sequences
+                ? running
+                : new TensorParallelPlanning.Layout(
+                        planned.model(), planned.model().shardRanges(), planned.computing(), sequences);
+        Map<String, Object> report = placing.report(planned);
+        report.put(
+                "names",
+                members.working().stream()
+                        .filter(node -> !node.name().isEmpty())
+                        .collect(Collectors.toMap(node -> node.node().toHex(), Result.Capabilities::name)));
+        report.put(
+                "on_battery",
+                members.working().stream()
+                        .filter(Result.Capabilities::onBattery)
+                        .map(node -> node.node().toHex())
+                        .toList());
+        report.put(
+                "in_use",
+                members.working().stream()
+                        .filter(Result.Capabilities::inUse)
+                        .map(node -> node.node().toHex())
+                        .toList());
+        if (planned.mixture() != null && planned.mixture().chosen().kind() != MixturePlanner.Kind.LAYERS) {
+            return Future.succeededFuture(new Local.PlanReply(report));
+        }
+        return groups.report(layout, planned.question()).map(choices -> {
+            if (!choices.isEmpty()) {
+                report.put("choices", choices);
+            }
+            return new Local.PlanReply(report);
+        });
+    }
+
+    // ------------------------------------------------------------------------------------------- inputs
+
+    private void feed(UpkeepInput input) {
+        driver.feed(input);
+    }
+
+    @Override
+    public Frame.@Nullable AskLease askLease(boolean answers) {
+        return driver.state() == null ? null : state().askLease(answers, StateMachineDriver.nowNanos());
+    }
+
+    @Override
+    public void reported(NodeId node, Frame.@Nullable Lease lease) {
+        if (!members.isBarred(node) && !watch.isLost(node)) {
+            driver.feed(new Succession.Input.Reported(node, lease));
+        }
+    }
+
+    @Override
+    public void joined(NodeId node) {
+        expertAssignments.forget(node);
+        Result.Capabilities known = members.get(node);
+        if (known != null && !watch.isLost(node)) {
+            cache.heard(known);
+            feed(new UpkeepInput.Came(member(known)));
+            groups.review();
+            if (watch.availability(node) != Availability.WORKING) {
+                feed(new UpkeepInput.WantsToLeave(node));
+            }
+        }
+    }
+
+    @Override
+    public void described(NodeId node) {
+        Result.Capabilities known = members.get(node);
+        if (known != null) {
+            cache.heard(known);
+        }
+        feed(known == null ? new UpkeepInput.Silent(node) : new UpkeepInput.Described(member(known)));
+    }
+
+    void slow(NodeId node) {
+        if (!groups.explainSlowness(node)) {
+            feed(new UpkeepInput.Slow(node));
+        }
+    }
+
+    private Member member(Result.Capabilities node) {
+        ServedModel known = driver.model();
+        return known == null
+                ? new Member(node.node(), 0, null, Set.of(), Set.of(), "")
+                : PlacementService.member(known, node, members.unfit(node), expertAssignments.isHolder(known, node));
+    }
+
+    @Override
+    public void lost(NodeId node, String why) {
+        feed(new UpkeepInput.Went(node, why));
+        members.gone(node);
+        expertAssignments.forget(node);
+        commands.lost(node);
+        groups.review();
+    }
+
+    /** A node that has dropped its layers counts as one that has left and come again. */
+    private void damaged(NodeId node, Command.ShardDamaged news) {
+        ServedModel known = driver.model();
+        if (known == null || !known.reads(news.piecesRoot())) {
+            return;
+        }
+        prefixes.purge();
+        Result.Capabilities member = members.get(node);
+        if (!news.used() || member == null) {
+            return;
+        }
+        Engine engine = driver.engine();
+        if (engine != null
+                && (engine.hasRunOn(node) || groups.hasHelper(node) || expertAssignments.isHolder(known, member))) {
+            driver.feed(new EngineInput.Damaged(Command.ShardDamaged.apology(news.file(), node)));
+        }
+        lost(node, news.file() + " is damaged there");
+        members.ask(node, "repairs " + news.file());
+    }
+
+    @Override
+    public void barred(NodeId node, String why) {
+        if (members.get(node) != null) {
+            lost(node, why);
+        }
+    }
+
+    @Override
+    public void pardoned(NodeId node) {
+        members.ask(node, "is let in again");
+    }
+
+    @Override
+    public void doubted(NodeId node, String why) {
+        feed(new UpkeepInput.Doubted(node, why));
+    }
+
+    @Override
+    public void back(NodeId node) {
+        members.ask(node, "is there again");
+    }
+
+    @Override
+    public void availability(NodeId node, Availability availability) {
+        LOG.info("node {} is {}", node.toShortHex(), availability.text());
+        if (availability == Availability.WORKING) {
+            joined(node);
+        } else {
+            feed(new UpkeepInput.WantsToLeave(node));
+            groups.review();
+        }
+    }
+
+    @Override
+    public void heardOf(Epoch other) {
+        if (other.compareTo(epoch()) >= 0) {
+            feed(new UpkeepInput.HeardOf(other));
+        }
+    }
+
+    // ------------------------------------------------------------------------------------------ effects
+
+    void carryOut(UpkeepEffect effect) {
+        switch (effect) {
+            case UpkeepEffect.Discover() -> members.discover();
+            case UpkeepEffect.Plan plan -> answer(plan.ticket(), () -> place(plan));
+            case UpkeepEffect.Improve wish -> answer(wish.ticket(), () -> improve(wish));
+            case UpkeepEffect.Distrust(NodeId node) -> placing.slow(node);
+            case UpkeepEffect.Load load ->
+                transfer(load.ticket(), loading.load(known(), load, () -> feed(new UpkeepInput.Usable(load.ticket()))));
+            case UpkeepEffect.Unload unload ->
+                transfer(unload.ticket(), loading.unload(known(), unload.node(), unload.layers()));
+            case UpkeepEffect.Introduce spare ->
+                loading.standBy(known(), spare).onFailure(failure -> LOG.debug("{}", failure.getMessage()));
+            case UpkeepEffect.Covered(int shards) ->
+                reached(StartupMilestone.LAYERS_COVERED, "every node has its shards; " + shards + " are covered");
+            case UpkeepEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
+            case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes, state().idleBounds());
+            case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
+            case UpkeepEffect.Waiting(String reason) -> bus.tell(BusAddresses.WAITING, new Local.Waiting(reason, false));
+            case UpkeepEffect.Note(boolean warning, String text) ->
+                LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
+            case UpkeepEffect.Try _, UpkeepEffect.TryWithAnswers _, UpkeepEffect.Use _, UpkeepEffect.Suspend _ ->
+                throw new IllegalArgumentException(effect.getClass().getSimpleName() + " is the coordinator's own");
+        }
+    }
+
+    /** A transfer has no timeout here, so its ticket must be answered. Plans catch their own faults. */
+    void failed(UpkeepEffect effect, Throwable fault) {
+        if (effect instanceof UpkeepEffect.Load load) {
+            transfer(load.ticket(), Future.failedFuture(fault));
+        } else if (effect instanceof UpkeepEffect.Unload unload) {
+            transfer(unload.ticket(), Future.failedFuture(fault));
+        }
+    }
+
+    private void answer(long ticket, Supplier<Future<UpkeepInput>> planning) {
+        endpoint.connected()
+                .compose(members::meet)
+                .compose(_ -> members.refresh())
+                .compose(_ -> planning.get())
+                .otherwise(failure -> new UpkeepInput.NotPlanned(
+                        ticket,
+                        String.valueOf(failure.getMessage()),
+                        failure instanceof PlacementPlanner.NoPlacementException))
+                .onSuccess(this::feed);
+    }
+
+    private Future<UpkeepInput> place(UpkeepEffect.Plan wish) {
+        ServedModel cut = known().cutAs(wish.cut());
+        Collection<Result.Capabilities> all = members.working();
+        List<Result.Capabilities> others =
+                all.stream().filter(node -> !node.node().equals(wish.suspect())).toList();
+        return placing.plan(cut, others, wish.sequences(), wish.keep(), false)
+                .recover(failure ->
+                        others.size() < all.size() && failure instanceof PlacementPlanner.NoPlacementException
+                                ? placing.plan(cut, all, wish.sequences(), wish.keep(), false)
+                                : Future.failedFuture(failure))
+                .andThen(planned -> fitsAlone |= planned.succeeded())
+                .recover(failure -> failure instanceof PlacementPlanner.NoPlacementException
+                        ? placing.plan(
+                                        cut,
+                                        all.stream()
+                                                .map(Result.Capabilities::emptied)
+                                                .toList(),
+                                        wish.sequences(),
+                                        true,
+                                        false)
+                                .transform(alone -> {
+                                    fitsAlone = alone.succeeded();
+                                    return Future.failedFuture(failure);
+                                })
+                        : Future.failedFuture(failure))
+                .compose(planned ->
+                        shareExperts(planned.computing(), planned.shares()).map(planned))
+                .map(planned -> {
+                    List<NodeId> nodes = planned.computing();
+                    LOG.info(
+                            "placing {} shards on {} nodes, {} ms a token expected",
+                            nodes.size(),
+                            Set.copyOf(nodes).size(),
+                            String.format(Locale.ROOT, "%.2f", planned.plan().tokenNanos() / 1e6));
+                    reached(StartupMilestone.HOLDINGS_CHECKED, "checked which nodes have their shards loaded");
+                    return new UpkeepInput.Planned(
+                            wish.ticket(), planned.model().shardRanges(), nodes, 0, planned.context());
+                });
+    }
+
+    private Future<UpkeepInput> improve(UpkeepEffect.Improve wish) {
+        List<Result.Capabilities> nodes = members.working().stream()
+                .filter(node -> wish.way().runsOn(node.node()) || !cache.choice.mustWait(node))
+                .toList();
+        return placing.improve(known(), nodes, wish.way(), wish.sequences())
+                .compose(found -> shareExperts(
+                                found.better() == null
+                                        ? wish.way().nodes()
+                                        : found.better().computing(),
+                                found.shares())
+                        .map(found))
+                .map(found -> {
+                    PlacementService.Planned better = found.better();
+                    return new UpkeepInput.Planned(
+                            wish.ticket(),
+                            better == null ? List.of() : better.model().shardRanges(),
+                            better == null ? List.of() : better.computing(),
+                            found.searchNanos(),
+                            better == null ? 0 : better.context());
+                });
+    }
+
+    private Future<?> shareExperts(List<NodeId> computing, Map<NodeId, ExpertShare> shares) {
+        if (!known().isMixture()) {
+            return Future.succeededFuture();
+        }
+        return expertAssignments
+                .tell(known(), members.working(), computing, shares)
+                .andThen(_ -> members.ids().forEach(this::described));
+    }
+
+    private void transfer(long ticket, Future<?> done) {
+        done.onSuccess(_ -> feed(new UpkeepInput.Loaded(ticket)))
+                .onFailure(failure -> feed(new UpkeepInput.NotLoaded(
+                        ticket, String.valueOf(failure.getMessage()), CommandException.codeOf(failure))));
+    }
+
+    void announce(UpkeepEffect.Use use) {
+        ServedModel known = known();
+        Way way = use.way();
+        reviewContext();
+        Standing planned = use.planned();
+        LOG.info("ready: {} on {}", known.name(), way);
+        reached(StartupMilestone.SWARM_READY, "the swarm is ready: a canary token passed through every stage");
+        var stages = new ArrayList<Local.StageOf>();
+        var spares = new ArrayList<Local.StageOf>();
+        for (int shard = 0; shard < way.cut().size(); shard++) {
+            LayerRange layers = way.cut().get(shard);
+            stages.add(new Local.StageOf(way.nodes().get(shard), layers));
+            planned.holders().get(shard).stream().skip(1).forEach(node -> spares.add(new Local.StageOf(node, layers)));
+        }
+        bus.tell(BusAddresses.SWARM_READY, new Local.SwarmReady(known.name(), stages, spares));
+        groups.review();
+    }
+
+    private void reached(StartupMilestone milestone, String text) {
+        bus.tell(BusAddresses.MILESTONE, new Local.Reached(milestone, text));
+    }
+
+    private ServedModel known() {
+        return driver.knownModel();
+    }
+}

@@ -1,0 +1,151 @@
+package shoal.verticles.coordinator.images;
+
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.WorkerExecutor;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.vision.Picture;
+import shoal.bridge.vision.PictureFeed;
+import shoal.bridge.vision.PicturePrompt;
+import shoal.bridge.vision.Pixels;
+import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.serving.Users;
+import shoal.codec.wire.Frame;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.driver.FairWorkerQueue;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.peer.PeerNetwork;
+
+/** Brings the images of requests from their URLs to their vectors, before the requests are scheduled. One event loop. */
+public final class ImageInputPipeline {
+    private static final int READERS = 4;
+    private static final int MAX_DAMAGED = 1024;
+    private static final long MAX_CACHE_BYTES = 2L << 30;
+
+    private final Environment environment;
+    private final Vertx vertx;
+    private final PeerNetwork endpoint;
+    private final Profile profile;
+    private final ProjectorFinder finder;
+    private final CoordinatorDriver driver;
+    private final ImageEmbeddingCache cache =
+            new ImageEmbeddingCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
+    private final WorkerExecutor readers;
+
+    /** Damage shows only when an image is decoded. Its client will send it again as history, where a note must stand for it. */
+    private final Map<ImageCacheKey, String> damaged = Collections.synchronizedMap(new LinkedHashMap<>() {
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<ImageCacheKey, String> eldest) {
+            return size() > MAX_DAMAGED;
+        }
+    });
+
+    /** It has one thread, because a decoded photo can take half a gigabyte. */
+    private final WorkerExecutor decoder;
+
+    private final FairWorkerQueue reading = new FairWorkerQueue(READERS);
+    private final FairWorkerQueue decoding = new FairWorkerQueue(1);
+    private final FairWorkerQueue encoding = new FairWorkerQueue(1);
+
+    /** The node encodes one image at a time. */
+    private Future<?> lastEncoding = Future.succeededFuture();
+
+    /**
+     * The images of one request.
+     *
+     * @param decoded fails if a file is damaged
+     * @param release is to run once, when the request is over
+     */
+    public record Held(Future<?> decoded, Future<PictureFeed> feed, Runnable release) {}
+
+    public ImageInputPipeline(
+            Environment environment,
+            Vertx vertx,
+            PeerNetwork endpoint,
+            Profile profile,
+            ProjectorFinder finder,
+            CoordinatorDriver driver) {
+        this.environment = environment;
+        this.vertx = vertx;
+        this.endpoint = endpoint;
+        this.profile = profile;
+        this.finder = finder;
+        this.driver = driver;
+        profile.api().allowedImageOrigins(); // A wrong entry is refused at the start.
+        readers = vertx.createSharedWorkerExecutor("picture-reader", READERS);
+        decoder = vertx.createSharedWorkerExecutor("picture-decoder", 1);
+    }
+
+    /** Tokenizes a conversation that {@link ImageChat#hasPictures}. A projector that was seeded after the start is found now. */
+    public Future<ImageChat> read(ServedModel model, Local.Prompt chat, String user) {
+        return (model.images().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
+            ProjectorFinder.Found projector = finder.found();
+            return reading.run(
+                    user,
+                    () -> readers.executeBlocking(
+                            () -> new ImageChat(
+                                    environment,
+                                    (Local.Prompt.Chat) chat,
+                                    model,
+                                    projector == null ? null : projector.config(),
+                                    profile,
+                                    damaged,
+                                    Users.scope(user)),
+                            false));
+        });
+    }
+
+    /** Starts on the images whose vectors are not here; null if there is no room for them now. */
+    public @Nullable Held hold(ImageChat chat, String user) {
+        ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
+        ProjectorConfig config = projector.config();
+        PicturePrompt prompt = chat.prompt();
+        long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
+        Map<Picture, ImageEmbeddingCache.Entry> entries = cache.hold(
+                Users.scope(user), prompt.pictures(), (long) Float.BYTES * config.vectorWidth() + pixelBytes);
+        if (entries == null) {
+            return null;
+        }
+        var decoded = new ArrayList<Future<Void>>();
+        var vectors = new HashMap<Picture, Future<float[]>>();
+        entries.forEach((image, entry) -> {
+            if (entry.decoded == null) {
+                entry.decoded = decoding.run(user, () -> decoder.executeBlocking(() -> chat.pixels(image), false))
+                        .onSuccess(pixels -> encoding.run(user, () -> encode(projector, image, pixels, entry)))
+                        .onFailure(entry.vectors::fail)
+                        .mapEmpty();
+            }
+            decoded.add(entry.decoded);
+            vectors.put(image, entry.vectors.future());
+        });
+        return new Held(
+                Future.all(decoded),
+                Future.all(List.copyOf(vectors.values()))
+                        .map(_ -> new PictureFeed(
+                                prompt,
+                                image -> Objects.requireNonNull(vectors.get(image))
+                                        .result())),
+                () -> entries.values().forEach(ImageEmbeddingCache.Entry::release));
+    }
+
+    private Future<?> encode(ProjectorFinder.Found projector, Picture image, Pixels pixels, ImageEmbeddingCache.Entry entry) {
+        var frame = new Frame.EncodePicture(
+                projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
+        int values = image.grid().tokens() * projector.config().vectorWidth();
+        lastEncoding = lastEncoding
+                .transform(_ -> new RemoteImageEncoding(endpoint, driver, frame, values).run(vertx, entry::isHeld))
+                .onComplete(entry.vectors);
+        return lastEncoding;
+    }
+}

@@ -1,0 +1,77 @@
+package shoal.verticles.coordinator.model;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.model.ModelConfig;
+import shoal.bridge.model.Pooling;
+import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.text.EmbeddingEncoder;
+import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.command.CommandException;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.wire.TextBatchHead;
+import shoal.verticles.bus.Local;
+
+/** What a coordinator needs of an embedding model or a reranker to turn a request into tokens. */
+public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
+    /** Bounds the memory of a request: a long query counts once for each document. */
+    static final int MAX_TOKENS = 1 << 20;
+
+    /** Returns null for a model that generates text. */
+    static @Nullable EmbeddingPreprocessor of(Gguf header, Tokenizer tokenizer) {
+        Pooling pooling = Architectures.pooling(header);
+        return pooling == null ? null : new EmbeddingPreprocessor(pooling, new EmbeddingEncoder(header, tokenizer));
+    }
+
+    /** The most tokens of one text. A text that is read in one piece must fit one frame between stages. */
+    int limit(ModelConfig config) {
+        int limit = pooling.truncateAt() == 0
+                ? config.contextLength()
+                : Math.min(config.contextLength(), pooling.truncateAt());
+        return pooling.readsInParts() ? limit : Math.min(limit, TextBatchHead.mostTokens(config.hidden()));
+    }
+
+    String capability() {
+        return pooling.ranks() ? "rerank" : "embedding";
+    }
+
+    /**
+     * Tokenizes the inputs. If one stays longer than the limit, the list ends with it.
+     *
+     * @throws CommandException if an input has no tokens or unknown ones, or all together have too many
+     */
+    public List<int[]> tokens(Local.Embed request, ServedModel model, int limit) {
+        boolean truncate = Objects.requireNonNullElse(request.truncate(), pooling.truncateAt() > 0);
+        int cutAt = truncate ? Math.min(limit, request.maxTokens()) : Integer.MAX_VALUE;
+        Function<String, int[]> ofText = request.query() == null
+                ? text -> encoder.truncate(encoder.text(text), cutAt)
+                : encoder.pairs(request.query(), cutAt);
+        List<int[]> texts = new ArrayList<>();
+        long total = 0;
+        for (Local.Prompt input : request.inputs()) {
+            int[] tokens = input instanceof Local.Prompt.Text(String text)
+                    ? ofText.apply(text)
+                    : encoder.truncate(
+                            model.encode(input, false, false).stream()
+                                    .mapToInt(Integer::intValue)
+                                    .toArray(),
+                            cutAt);
+            if (tokens.length == 0) {
+                throw new CommandException("input " + texts.size() + " has no tokens; give some text");
+            }
+            texts.add(tokens);
+            if (tokens.length > limit) {
+                break;
+            }
+            total += tokens.length;
+            if (total > MAX_TOKENS) {
+                throw new CommandException(
+                        "the inputs have more than " + MAX_TOKENS + " tokens together; send them in several requests");
+            }
+        }
+        return texts;
+    }
+}

@@ -1,0 +1,363 @@
+package shoal.verticles.coordinator.requests;
+
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.Vertx;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.PictureSpan;
+import shoal.codec.command.CommandException;
+import shoal.codec.models.PromptProgress;
+import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Scheduler;
+import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Engine;
+import shoal.codec.serving.EngineInput;
+import shoal.codec.serving.Request;
+import shoal.codec.serving.RequestEvent;
+import shoal.codec.serving.Users;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Progress;
+import shoal.verticles.bus.BusAddresses;
+import shoal.verticles.bus.ResponseTiming;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.Local;
+import shoal.verticles.config.Profile;
+import shoal.verticles.coordinator.audits.Audits;
+import shoal.verticles.coordinator.images.ImageChat;
+import shoal.verticles.coordinator.images.ImageInputPipeline;
+import shoal.verticles.coordinator.model.EmbeddingPreprocessor;
+import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.state.CoordinatorDriver;
+import shoal.verticles.driver.FairWorkerQueue;
+import shoal.verticles.environment.LogSettings;
+
+/** Takes the jobs of the HTTP APIs: it turns conversations, images and texts to embed into requests of tokens. One event loop. */
+public final class RequestPreprocessor {
+    private static final Logger LOG = LoggerFactory.getLogger(LogSettings.REQUESTS);
+
+    /** A prompt that is read sooner needs no word. */
+    private static final long WORD_MILLIS = 1500;
+
+    private final Vertx vertx;
+    private final Profile profile;
+    private final CommandBus bus;
+    private final CoordinatorDriver driver;
+    private final EngineDriver engine;
+    private final Audits audits;
+    private final ImageInputPipeline pictures;
+    private final ModelPreset preset;
+    private final Supplier<String> waitingReason;
+
+    /** By the ids of their jobs. */
+    private final Map<String, Running> running = new HashMap<>();
+
+    /** The jobs that generate, by their requests. One timer serves them all, since most of a crowd has no progress to tell. */
+    private final Map<Long, Generating> generating = new HashMap<>();
+
+    private long progressTimer;
+    private final FairWorkerQueue tokenizing = new FairWorkerQueue(1);
+
+    private record Generating(String job, long sinceNanos) {}
+
+    /** @param response null for an embedding */
+    private record Running(long request, @Nullable OutputProcessor response) {}
+
+    public RequestPreprocessor(
+            Vertx vertx,
+            Profile profile,
+            CommandBus bus,
+            CoordinatorDriver driver,
+            EngineDriver engine,
+            Audits audits,
+            ImageInputPipeline pictures,
+            ModelPreset preset,
+            Supplier<String> waitingReason) {
+        this.vertx = vertx;
+        this.profile = profile;
+        this.bus = bus;
+        this.driver = driver;
+        this.engine = engine;
+        this.audits = audits;
+        this.pictures = pictures;
+        this.preset = preset;
+        this.waitingReason = waitingReason;
+    }
+
+    public void start() {
+        bus.answerLocally(BusAddresses.START_GENERATION, job -> {
+            bus.tell(BusAddresses.BUSY, new Local.Busy());
+            return admit(withPreset(job, preset), List.of(), new ResponseTiming(System.nanoTime()));
+        });
+        bus.answerLocally(BusAddresses.EMBED, this::embed);
+        bus.answerLocally(BusAddresses.TOKENIZE, this::tokenize);
+        bus.answerLocally(BusAddresses.JOURNAL, wish -> {
+            Journal.Answer answer = inJournal(wish.answer(), wish.user());
+            return Future.succeededFuture(new Local.InJournal(answer == null ? null : answer.begun()));
+        });
+        bus.listen(BusAddresses.FINISH_GENERATION, wish -> {
+            if (running.get(wish.id()) instanceof Running(long _, OutputProcessor response) && response != null) {
+                response.finish();
+            }
+        });
+        bus.listen(BusAddresses.CANCEL_GENERATION, wish -> {
+            if (running.remove(wish.id()) instanceof Running job) {
+                if (wish.discards()) {
+                    engine.discard(job.request());
+                } else {
+                    engine.cancel(job.request());
+                }
+            }
+        });
+    }
+
+    /** Gives a job what it leaves to the model's preset. The journal has the result, so a successor applies nothing twice. */
+    static Local.StartGeneration withPreset(Local.StartGeneration job, ModelPreset preset) {
+        return job.prompt() instanceof Local.Prompt.Journalled
+                ? job
+                : job.asking(
+                        withPreset(job.prompt(), preset),
+                        job.maxTokens() == 0 ? preset.maxTokens() : job.maxTokens(),
+                        job.stop().isEmpty() ? preset.stop() : job.stop(),
+                        job.truncation());
+    }
+
+    private static Local.Prompt withPreset(Local.Prompt prompt, ModelPreset preset) {
+        return prompt instanceof Local.Prompt.Chat chat ? chat.with(preset.complete(chat.messages())) : prompt;
+    }
+
+    private Future<Local.Tokenized> tokenize(Local.Tokenize wish) {
+        ServedModel model = driver.serving();
+        Local.Prompt prompt = withPreset(wish.prompt(), preset);
+        return ImageChat.hasImages(prompt)
+                ? pictures.read(model, prompt, wish.user())
+                        .map(chat -> model.tokenized(chat.prompt().tokens()))
+                : onWorker(
+                        wish.user(),
+                        () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
+    }
+
+    private Future<Local.Admission> admit(Local.StartGeneration job, List<Local.Warning> warnings, ResponseTiming clock) {
+        ServedModel model = driver.serving();
+        return ImageChat.hasImages(job.prompt())
+                ? pictures.read(model, job.prompt(), job.user()).compose(chat -> admit(job, warnings, clock, chat))
+                : admit(job, warnings, clock, null);
+    }
+
+    private Future<Local.Admission> admit(
+            Local.StartGeneration job, List<Local.Warning> warnings, ResponseTiming clock, @Nullable ImageChat chat) {
+        ServedModel model = driver.knownModel();
+        // An answer that began with more memory goes on as far as the stages hold it, and then waits for others.
+        int context = job.resumed() != null || job.prompt() instanceof Local.Prompt.Journalled
+                ? model.contextLength(profile.compute().contextLength())
+                : driver.contextLength(profile);
+        return onWorker(job.user(), () -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
+            List<Integer> prompt = prepared.prompt();
+            Local.Truncation truncation = job.truncation();
+            if (truncation != null
+                    && !prepared.isResumed(job)
+                    && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
+                return onWorker(job.user(), () -> TruncatedPrompt.of(job, truncation, prompt, chat, model, context))
+                        .compose(rest -> admit(
+                                job.asking(rest.prompt(), job.maxTokens(), job.stop(), null),
+                                List.of(rest.warning()),
+                                clock));
+            }
+            if (prompt.size() >= context) {
+                LOG.info(
+                        "a request for {}: {} prompt tokens are refused, since the context is {}",
+                        model.name(),
+                        prompt.size(),
+                        context);
+                return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
+            }
+            var accepted = new Local.GenerationAccepted(
+                    preset.names().isEmpty() ? model.name() : preset.names().getFirst(),
+                    model.tokenized(prompt),
+                    Stream.of(warnings, chat == null ? List.<Local.Warning>of() : chat.warnings(), shortContext())
+                            .flatMap(List::stream)
+                            .toList());
+            int maxTokens = Math.min(
+                    context - prompt.size(), job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
+            return submit(job, prepared, maxTokens, chat, clock, accepted);
+        });
+    }
+
+    private <T> Future<T> onWorker(String user, Callable<T> work) {
+        return tokenizing.run(user, () -> vertx.executeBlocking(work));
+    }
+
+    private List<Local.Warning> shortContext() {
+        String note = driver.shortContext(profile);
+        return note.isEmpty() ? List.of() : List.of(new Local.Warning("short_context", note));
+    }
+
+    private Future<Local.Admission> submit(
+            Local.StartGeneration job,
+            PreparedRequest prepared,
+            int maxTokens,
+            @Nullable ImageChat chat,
+            ResponseTiming clock,
+            Local.Admission accepted) {
+        var response = new OutputProcessor(
+                driver,
+                audits,
+                prepared.decoder(),
+                job.endTokens().further(),
+                job.logprobs(),
+                clock,
+                news -> bus.tell(BusAddresses.generation(job.id()), news));
+        Progress progress = prepared.progress(job);
+        driver.knownModel().check(progress, maxTokens);
+        response.skip(progress);
+        if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
+                && progress.tokens().isEmpty()) {
+            Journal.Answer answer = inJournal(begun.id(), job.user());
+            if (answer == null) {
+                return Future.succeededFuture(
+                        new Local.GenerationNews.Broken(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
+            }
+            progress = Objects.requireNonNull(driver.state()).progressOf(answer, response::tell);
+            if (answer.ended() instanceof Frame.JournalEnded end) {
+                response.accept(new RequestEvent.Finished(
+                        end.reason(),
+                        Objects.requireNonNull(driver.accepting()),
+                        progress.provenance(),
+                        progress.recoveries(),
+                        null));
+                return Future.succeededFuture(accepted);
+            }
+        }
+        List<PictureSpan> images = chat == null ? List.of() : chat.prompt().spans();
+        ImageInputPipeline.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat, job.user());
+        if (held == null && !images.isEmpty()) {
+            return Future.succeededFuture(new Local.GenerationNews.Broken(
+                    ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));
+        }
+        long id = response.request();
+        running.put(job.id(), new Running(id, response));
+        generating.put(id, new Generating(job.id(), System.nanoTime()));
+        if (generating.size() == 1) {
+            progressTimer = vertx.setPeriodic(WORD_MILLIS, _ -> tellProgress());
+        }
+        logMiss(job, prepared.prompt());
+        engine.submit(
+                prepared.request(id, job, response.limit(maxTokens), images, progress), prepared.origin(job), event -> {
+                    response.accept(event);
+                    if (event instanceof RequestEvent.End) {
+                        if (generating.remove(id) != null && generating.isEmpty()) {
+                            vertx.cancelTimer(progressTimer);
+                        }
+                        running.remove(job.id());
+                        if (held != null) {
+                            held.release().run();
+                        }
+                    }
+                });
+        Future<Local.Admission> admission = response.accepted()
+                .map(accepted)
+                .otherwise(failure -> new Local.GenerationNews.Broken(
+                        CommandException.codeOf(failure), String.valueOf(failure.getMessage())));
+        if (held == null) {
+            return admission;
+        }
+        held.feed()
+                .onComplete((feed, failure) -> driver.feed(
+                        failure == null
+                                ? new EngineInput.ImagesEncoded(
+                                        id, (from, to, sink) -> feed.rows(from, to, sink::accept))
+                                : new EngineInput.Abort(id, ErrorCode.LOST, String.valueOf(failure.getMessage()))));
+        // It is accepted once its images are decoded, so that its client is kept alive while the projector runs.
+        return held.decoded().compose(_ -> admission);
+    }
+
+    private void tellProgress() {
+        if (driver.engine() instanceof Engine leading) {
+            for (PromptProgress prompt : leading.prompts()) {
+                if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
+                        && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
+                    bus.tell(BusAddresses.generation(job), new Local.GenerationNews.Reading(prompt));
+                }
+            }
+        }
+    }
+
+    private void logMiss(Local.StartGeneration job, List<Integer> prompt) {
+        if (driver.engine() instanceof Engine leading
+                && leading.divergence(job.user(), prompt) instanceof Scheduler.Divergence miss) {
+            ServedModel model = driver.knownModel();
+            vertx.executeBlocking(
+                            () -> job.prompt() instanceof Local.Prompt.Chat chat
+                                    ? ", in or before message "
+                                            + (1
+                                                    + new ChatTruncationPoints(chat.messages())
+                                                            .firstBeyond(
+                                                                    model.text(prompt.subList(0, miss.position()))))
+                                            + " of " + chat.messages().size()
+                                    : "",
+                            false)
+                    .onSuccess(where -> LOG.info(
+                            "a prompt of {} tokens differs from a cached one of {} at token {}{}",
+                            prompt.size(),
+                            miss.earlierTokens(),
+                            miss.position(),
+                            where));
+        }
+    }
+
+    private Journal.@Nullable Answer inJournal(String id, String user) {
+        Coordinator state = driver.state();
+        Journal.Answer answer = state == null ? null : state.resumable(id);
+        return answer != null && Users.mayRead(user, answer.begun().user()) ? answer : null;
+    }
+
+    private Future<Local.EmbedOutcome> embed(Local.Embed job) {
+        ServedModel model = driver.serving();
+        if (!waitingReason.get().isEmpty()) {
+            return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.LOST, waitingReason.get()));
+        }
+        EmbeddingPreprocessor embedder = Objects.requireNonNull(model.embedder(), "the model does not embed");
+        int width = embedder.pooling().width();
+        if (job.dimensions() > width) {
+            throw new CommandException(
+                    "dimensions is " + job.dimensions() + ", allowed are 1.." + width + " with " + model.name());
+        }
+        int limit = driver.contextLength(profile);
+        long id = EngineDriver.newId();
+        running.put(job.id(), new Running(id, null));
+        return onWorker(job.user(), () -> embedder.tokens(job, model, limit))
+                .compose(texts -> {
+                    Promise<Local.EmbedOutcome> outcome = Promise.promise();
+                    if (texts.getLast().length > limit) {
+                        outcome.complete(new Local.PromptTooLong(texts.getLast().length, limit));
+                    } else if (!running.containsKey(job.id())) {
+                        outcome.complete(
+                                new Local.GenerationNews.Broken(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
+                    } else {
+                        engine.submit(Request.embedding(id, job.user(), texts), null, event -> {
+                            if (event instanceof RequestEvent.Embedded(List<float[]> vectors)) {
+                                outcome.complete(new Local.Embedded(
+                                        vectors,
+                                        texts.stream()
+                                                .mapToInt(text -> text.length)
+                                                .sum()));
+                            } else if (event instanceof RequestEvent.Failed(ErrorCode code, String message)) {
+                                outcome.tryComplete(new Local.GenerationNews.Broken(code, message));
+                            }
+                        });
+                    }
+                    return outcome.future();
+                })
+                .andThen(_ -> running.remove(job.id()));
+    }
+}

@@ -1,0 +1,24 @@
+package shoal.verticles.coordinator.images;
+
+import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Function;
+import org.junit.jupiter.api.Test;
+import shoal.bridge.vision.Picture;
+import shoal.bridge.vision.TokenGrid;
+import shoal.codec.base.Hash256;
+
+final class ImageEmbeddingCacheTest {
+    @Test
+    void eachScopeHasItsOwnVectors() {
+        var cache = new ImageEmbeddingCache(1 << 20);
+        var image = new Picture(Hash256.ZERO, new TokenGrid(2, 2));
+        Function<String, Object> entry = scope ->
+                Objects.requireNonNull(cache.hold(scope, List.of(image), 1)).get(image);
+        assertSame(entry.apply("ann"), entry.apply("ann"));
+        assertNotSame(entry.apply("ann"), entry.apply("ben"));
+    }
+}
