@@ -39,13 +39,13 @@ class MessageTextTest {
             Map.entry("Gguf", "avoids naming a key twice"),
             Map.entry("LocalModel", "avoids naming a file twice"),
             Map.entry("LocalBackend", "avoids naming a file twice"),
-            Map.entry("Fetch", "avoids naming a file twice"),
+            Map.entry("FileDownload", "avoids naming a file twice"),
             Map.entry("QuicEndpoint", "strips Netty's internals"),
             Map.entry("JsonFault", "Jackson has no code for a bad escape"),
             Map.entry("Output", "Java has no type for a broken pipe"),
             Map.entry("WebRtcDiscovery", "only the loader's text names the missing library"),
             Map.entry("ReportingExporter", "only the exporter's log line has the HTTP status"),
-            Map.entry("Proxies", "only the JDK's text has the proxy's status"));
+            Map.entry("ProxySettings", "only the JDK's text has the proxy's status"));
 
     static boolean searchesMessage(String source) {
         var texts = new StringBuilder(MESSAGE);

@@ -54,7 +54,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.launcher.RunningNote;
+import shoal.verticles.launcher.PidFile;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -149,7 +149,7 @@ final class HolderRig implements AutoCloseable {
                 List.of(),
                 List.of());
         await("start", () -> Files.readString(folder.resolve("log")).contains("listens on"));
-        address = RunningNote.read(folder.resolve("node")).orElseThrow().quic();
+        address = PidFile.read(folder.resolve("node")).orElseThrow().quic();
         NodeId node = rendezvous.peers().connect(address).await().id();
         rendezvous
                 .bus()

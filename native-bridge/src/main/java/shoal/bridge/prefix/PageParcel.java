@@ -3,7 +3,7 @@ package shoal.bridge.prefix;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
-import shoal.bridge.internal.prefix.PageBuffer;
+import shoal.bridge.internal.prefix.KvPageBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
@@ -50,8 +50,8 @@ public record PageParcel(CacheShape shape, int firstLayer, int layerCount, PageM
         return KeyValuePages.sealedBytes(shape, span.to() - span.from());
     }
 
-    private PageBuffer over(MemorySegment buffer) {
-        return new PageBuffer(
+    private KvPageBuffer over(MemorySegment buffer) {
+        return new KvPageBuffer(
                 shape,
                 new LayerRange(0, shape.layers() - 1),
                 span,

@@ -10,7 +10,7 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.prefix.PageRuns;
+import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -127,7 +127,7 @@ public final class PrefillReader implements AutoCloseable {
         int end = first + batch.tokenCount();
         Stage.Waiting running = shared.inTurn(() -> shared.stage().begin(batch, output, 1));
         while (true) {
-            for (int part : PageRuns.pagedParts(shape)) {
+            for (int part : KvStagingBuffer.pagedParts(shape)) {
                 if (outlet != null && shape.part(part).layer() == running.layers() - 1) {
                     try (Arena arena = Arena.ofShared()) {
                         long pages = Math.ceilDiv(end - first, CacheShape.PAGE_POSITIONS);
@@ -155,9 +155,9 @@ public final class PrefillReader implements AutoCloseable {
             return;
         }
         try (Arena arena = Arena.ofShared()) {
-            KeyValuePages pages = new PageRuns(memory.shape(), batch.tokenCount(), arena).at(first, memory.length());
+            KeyValuePages pages = new KvStagingBuffer(memory.shape(), batch.tokenCount(), arena).at(first, memory.length());
             shared.run(() -> memory.copyTo(pages));
-            for (int part : PageRuns.pagedParts(memory.shape())) {
+            for (int part : KvStagingBuffer.pagedParts(memory.shape())) {
                 send(index, part, false, first, memory.length(), pages.layer(part), outlet);
             }
         }
@@ -170,7 +170,7 @@ public final class PrefillReader implements AutoCloseable {
             MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
             stages.get(index).run(() -> memory.copySnapshotTo(length, snapshot));
             for (int part = 0; part < shape.parts().size(); part++) {
-                send(index, part, true, 0, length, PageRuns.snapshotOf(shape, part, snapshot), outlet);
+                send(index, part, true, 0, length, KvStagingBuffer.snapshotOf(shape, part, snapshot), outlet);
             }
         }
     }
@@ -190,7 +190,7 @@ public final class PrefillReader implements AutoCloseable {
                 bytes = arena.allocate(own.byteSize()
                         / what.blockBytes(shape.type())
                         * outlet.type().blockBytes(what));
-                CacheConversion.convert(what, CacheFormat.of(shape), own, outlet.type(), bytes);
+                KvCacheTypeConversion.convert(what, CacheFormat.of(shape), own, outlet.type(), bytes);
             }
             for (long at = 0; at < bytes.byteSize(); at += PrefillMessage.MAX_BLOCK_BYTES) {
                 MemorySegment some = bytes.asSlice(at, Math.min(PrefillMessage.MAX_BLOCK_BYTES, bytes.byteSize() - at));

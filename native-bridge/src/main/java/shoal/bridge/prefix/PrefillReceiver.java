@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.prefix.PageRuns;
+import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -59,10 +59,10 @@ public final class PrefillReceiver {
     public static void receive(SequenceMemory memory, int tokens, CacheFormat type, Blocks blocks) throws IOException {
         CacheShape shape = memory.shape();
         try (Arena arena = Arena.ofConfined()) {
-            var runs = new PageRuns(shape, PrefillMessage.CHUNK, arena);
+            var runs = new KvStagingBuffer(shape, PrefillMessage.CHUNK, arena);
             for (int first = 0; first < tokens; first += runs.positions()) {
                 KeyValuePages pages = runs.at(first, tokens);
-                for (int part : PageRuns.pagedParts(shape)) {
+                for (int part : KvStagingBuffer.pagedParts(shape)) {
                     fill(pages.layer(part), shape, part, first, first + pages.positions(), type, blocks);
                 }
                 memory.copyFrom(pages);
@@ -70,7 +70,7 @@ public final class PrefillReceiver {
             if (shape.needsSnapshots()) {
                 MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
                 for (int part = 0; part < shape.parts().size(); part++) {
-                    fill(PageRuns.snapshotOf(shape, part, snapshot), shape, part, 0, tokens, type, blocks);
+                    fill(KvStagingBuffer.snapshotOf(shape, part, snapshot), shape, part, 0, tokens, type, blocks);
                 }
                 memory.copySnapshotFrom(snapshot);
                 memory.snapshot();
@@ -100,7 +100,7 @@ public final class PrefillReceiver {
                 at += block.bytes().remaining();
             }
             if (type != CacheFormat.of(shape)) {
-                CacheConversion.convert(what, type, sent, CacheFormat.of(shape), target);
+                KvCacheTypeConversion.convert(what, type, sent, CacheFormat.of(shape), target);
             }
         }
     }

@@ -10,8 +10,8 @@ import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
 import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.prefix.KvStore;
-import shoal.bridge.internal.prefix.PageRuns;
+import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
+import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -89,9 +89,9 @@ public final class PrefixStates {
             throws IOException {
         CacheShape shape = memory.shape();
         PrefixHeader header = writer.header();
-        KvStore.copy(
+        KvPageCopyEndpoints.copy(
                 shape,
-                KvStore.reader(shared, memory),
+                KvPageCopyEndpoints.reader(shared, memory),
                 writer.pagesFrom(from),
                 from,
                 from + header.positions(),
@@ -103,7 +103,7 @@ public final class PrefixStates {
                 for (int part = 0; part < shape.parts().size(); part++) {
                     if (header.parts().get(part).snapshotBytes() > 0) {
                         writer.write(
-                                part, header.blockOfSnapshot(length), 1, PageRuns.snapshotOf(shape, part, snapshot));
+                                part, header.blockOfSnapshot(length), 1, KvStagingBuffer.snapshotOf(shape, part, snapshot));
                     }
                 }
             }
@@ -154,11 +154,11 @@ public final class PrefixStates {
 
     private static boolean haveSamePage(SequenceMemory one, SequenceMemory other, int first) {
         try (Arena arena = Arena.ofConfined()) {
-            KeyValuePages left = new PageRuns(one.shape(), PAGE, arena).at(first, first + PAGE);
-            KeyValuePages right = new PageRuns(one.shape(), PAGE, arena).at(first, first + PAGE);
+            KeyValuePages left = new KvStagingBuffer(one.shape(), PAGE, arena).at(first, first + PAGE);
+            KeyValuePages right = new KvStagingBuffer(one.shape(), PAGE, arena).at(first, first + PAGE);
             one.copyTo(left);
             other.copyTo(right);
-            return Arrays.stream(PageRuns.pagedParts(one.shape()))
+            return Arrays.stream(KvStagingBuffer.pagedParts(one.shape()))
                     .allMatch(part -> left.layer(part).mismatch(right.layer(part)) < 0);
         }
     }

@@ -11,8 +11,8 @@ import java.util.Objects;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.prefix.KvStore;
-import shoal.bridge.internal.prefix.PageRuns;
+import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
+import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
@@ -135,7 +135,7 @@ public final class PrefixView implements AutoCloseable {
     @Internal
     public void read(KeyValuePages pages) throws IOException {
         int count = Math.min(pages.pages(), (positions - pages.first()) / CacheShape.PAGE_POSITIONS);
-        for (int part : PageRuns.pagedParts(pages.shape())) {
+        for (int part : KvStagingBuffer.pagedParts(pages.shape())) {
             readPages(
                     part,
                     pages.first() / CacheShape.PAGE_POSITIONS,
@@ -173,12 +173,12 @@ public final class PrefixView implements AutoCloseable {
                 throw new IOException(
                         "layers " + shared.stage().range() + " remember other things than the prefix has");
             }
-            KvStore.copy(shape, this::read, KvStore.writer(shared, memory), 0, positions, progress);
+            KvPageCopyEndpoints.copy(shape, this::read, KvPageCopyEndpoints.writer(shared, memory), 0, positions, progress);
             if (shape.needsSnapshots()) {
                 MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
                 for (int part = 0; part < origins.size(); part++) {
                     if (origins.get(part).sizes().snapshotBytes() > 0) {
-                        readSnapshot(part, positions, PageRuns.snapshotOf(shape, part, snapshot));
+                        readSnapshot(part, positions, KvStagingBuffer.snapshotOf(shape, part, snapshot));
                     }
                 }
                 shared.run(() -> {
@@ -200,7 +200,7 @@ public final class PrefixView implements AutoCloseable {
         for (int part = 0; part < origins.size(); part++) {
             PrefixHeader.Part sizes = origins.get(part).sizes();
             try (Arena arena = Arena.ofConfined()) {
-                int run = Math.clamp(PageRuns.RUN_BYTES / Math.max(1, sizes.pageBytes()), 1, pages);
+                int run = Math.clamp(KvStagingBuffer.RUN_BYTES / Math.max(1, sizes.pageBytes()), 1, pages);
                 MemorySegment buffer = arena.allocate(Math.max(run * sizes.pageBytes(), sizes.snapshotBytes()));
                 for (int first = 0; first < pages && sizes.pageBytes() > 0; first += run) {
                     int count = Math.min(run, pages - first);

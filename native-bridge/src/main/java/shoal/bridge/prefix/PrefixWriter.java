@@ -8,8 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import shoal.bridge.internal.prefix.KvStore;
-import shoal.bridge.internal.prefix.PageRuns;
+import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
+import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefixHeader;
@@ -50,9 +50,9 @@ public final class PrefixWriter implements AutoCloseable {
      * @hidden
      */
     @Internal
-    public KvStore.Writer pagesFrom(int from) {
+    public KvPageCopyEndpoints.Writer pagesFrom(int from) {
         return pages -> {
-            for (int part : PageRuns.pagedParts(pages.shape())) {
+            for (int part : KvStagingBuffer.pagedParts(pages.shape())) {
                 write(part, (pages.first() - from) / CacheShape.PAGE_POSITIONS, pages.pages(), pages.layer(part));
             }
         };

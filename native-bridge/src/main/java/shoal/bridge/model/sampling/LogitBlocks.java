@@ -54,9 +54,9 @@ final class LogitBlocks {
     }
 
     /** Candidates among which are the likeliest so many; all for 0. As many blocks each have a logit that reaches the lowest of their maxima. */
-    Candidates likeliest(int count) {
-        if (count == 0 || count > Math.min(maxima.length, Candidates.FIRST_SORTED)) {
-            return new Candidates(logits);
+    TokenCandidates likeliest(int count) {
+        if (count == 0 || count > Math.min(maxima.length, TokenCandidates.FIRST_SORTED)) {
+            return new TokenCandidates(logits);
         }
         float[] sorted = maxima.clone();
         Arrays.sort(sorted);
@@ -69,7 +69,7 @@ final class LogitBlocks {
                 }
             }
         }
-        return new Candidates(logits, ids.build().toArray());
+        return new TokenCandidates(logits, ids.build().toArray());
     }
 
     /** log of the sum of exp(logit − highest). One thread adds, in the order of the ids. */

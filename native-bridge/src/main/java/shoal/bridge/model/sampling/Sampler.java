@@ -258,7 +258,7 @@ public final class Sampler {
         return new Choice(best, new SamplingState(mu + mirostat.eta() * mirostat.tau()));
     }
 
-    private void typical(Candidates candidates) {
+    private void typical(TokenCandidates candidates) {
         if (sampling.typicalP() >= 1) {
             return;
         }
@@ -291,7 +291,7 @@ public final class Sampler {
         candidates.keep(kept);
     }
 
-    private void topP(Candidates candidates) {
+    private void topP(TokenCandidates candidates) {
         if (sampling.topP() >= 1) {
             return;
         }
@@ -307,7 +307,7 @@ public final class Sampler {
         }
     }
 
-    private void excludeTop(Candidates candidates, int position, Draw purpose) {
+    private void excludeTop(TokenCandidates candidates, int position, Draw purpose) {
         Sampling.Xtc xtc = sampling.xtc();
         if (!xtc.isOn()
                 || candidates.count() < 2
@@ -328,7 +328,7 @@ public final class Sampler {
 
     /** Applies mirostat 2: tokens with a surprise above mu bits are excluded, and mu follows the observed surprise. */
     private Choice surprise(
-            Candidates candidates, Sampling.Mirostat mirostat, int position, SamplingState state, Draw token) {
+            TokenCandidates candidates, Sampling.Mirostat mirostat, int position, SamplingState state, Draw token) {
         float mu = mu(mirostat, state);
         double temperature = sampling.temperature();
         double sum = sum(candidates, temperature);
@@ -356,7 +356,7 @@ public final class Sampler {
     }
 
     /** The place of the token that is drawn. */
-    private int draw(Candidates candidates, int position, Draw purpose) {
+    private int draw(TokenCandidates candidates, int position, Draw purpose) {
         double temperature = sampling.temperature();
         double best = candidates.logit(0);
         double left = uniform(sampling.seed(), position, purpose.ordinal()) * sum(candidates, temperature);
@@ -372,7 +372,7 @@ public final class Sampler {
         return place;
     }
 
-    private static double sum(Candidates candidates, double temperature) {
+    private static double sum(TokenCandidates candidates, double temperature) {
         double best = candidates.logit(0);
         double sum = 0;
         for (int i = 0; i < candidates.count(); i++) {

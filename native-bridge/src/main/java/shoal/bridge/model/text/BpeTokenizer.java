@@ -33,14 +33,14 @@ final class BpeTokenizer implements FragmentTokenizer {
     private final Vocabulary vocabulary;
     private final PreTokenizer words;
     private final int[] pieceOfByte = new int[256];
-    private final Merges merges;
+    private final BpeMerges merges;
     /** SmolLM2 has no token for some bytes. tokenizer.json merges across them; llama.cpp drops them after merging. */
     private final boolean dropsUnknownBytesFirst;
 
     BpeTokenizer(Vocabulary vocabulary, PreTokenizer words, String[] mergeLines) {
         this.vocabulary = vocabulary;
         this.words = words;
-        merges = new Merges(vocabulary, mergeLines);
+        merges = new BpeMerges(vocabulary, mergeLines);
         Arrays.setAll(pieceOfByte, value -> merges.piece(String.valueOf(CHARACTER_OF_BYTE[value])));
         dropsUnknownBytesFirst =
                 vocabulary.hasRules() && Arrays.stream(pieceOfByte).anyMatch(piece -> piece >= vocabulary.size());
@@ -52,7 +52,7 @@ final class BpeTokenizer implements FragmentTokenizer {
     }
 
     @Override
-    public void encode(List<Fragment> fragments, IntPredicate reserved, Ids ids) {
+    public void encode(List<Fragment> fragments, IntPredicate reserved, TokenIdList ids) {
         for (Fragment fragment : fragments) {
             switch (fragment) {
                 case Fragment.Token(int id) -> ids.add(id);
@@ -65,7 +65,7 @@ final class BpeTokenizer implements FragmentTokenizer {
         }
     }
 
-    private void encodeWord(byte[] word, IntPredicate reserved, Ids ids) {
+    private void encodeWord(byte[] word, IntPredicate reserved, TokenIdList ids) {
         if (words.wholeWords()) {
             Integer whole = vocabulary.id(characters(word));
             if (whole != null && !reserved.test(whole)) {

@@ -16,11 +16,11 @@ final class CharacterPairTokenizer implements FragmentTokenizer {
 
     private final Vocabulary vocabulary;
     private final PreTokenizer words;
-    private final Merges merges;
+    private final BpeMerges merges;
     private final Function<String, List<String>> segments;
 
     CharacterPairTokenizer(
-            Vocabulary vocabulary, PreTokenizer words, Merges merges, Function<String, List<String>> segments) {
+            Vocabulary vocabulary, PreTokenizer words, BpeMerges merges, Function<String, List<String>> segments) {
         this.vocabulary = vocabulary;
         this.words = words;
         this.merges = merges;
@@ -33,7 +33,7 @@ final class CharacterPairTokenizer implements FragmentTokenizer {
     }
 
     @Override
-    public void encode(List<Vocabulary.Fragment> fragments, IntPredicate reserved, Ids ids) {
+    public void encode(List<Vocabulary.Fragment> fragments, IntPredicate reserved, TokenIdList ids) {
         for (Vocabulary.Fragment fragment : fragments) {
             switch (fragment) {
                 case Vocabulary.Fragment.Token(int id) -> ids.add(id);
@@ -47,7 +47,7 @@ final class CharacterPairTokenizer implements FragmentTokenizer {
         return words.alphabet() == PreTokenizer.Alphabet.CHARACTERS ? ' ' : '▁';
     }
 
-    private void encodeWord(String word, IntPredicate reserved, Ids ids) {
+    private void encodeWord(String word, IntPredicate reserved, TokenIdList ids) {
         Integer whole =
                 words.alphabet() == PreTokenizer.Alphabet.GEMMA && word.startsWith("\n") ? vocabulary.id(word) : null;
         if (whole != null && !reserved.test(whole)) {

@@ -120,7 +120,7 @@ public final class ChatEncoder {
             fragments = Arrays.equals(reserved.in(guarded), reserved.in(fragments)) ? fragments : guarded;
         }
 
-        Ids ids = new Ids();
+        TokenIdList ids = new TokenIdList();
         boolean hasBegin =
                 !fragments.isEmpty() && fragments.getFirst().equals(new Fragment.Token(vocabulary.beginOfText()));
         if (vocabulary.addsBegin() && !hasBegin) {

@@ -72,7 +72,7 @@ public final class EmbeddingEncoder {
         int room = Math.max(2, limit - PAIR_MARKS);
         int shorter = Math.min(Math.min(query.length, document.length), room / 2);
         int ofQuery = query.length > document.length ? room - shorter : shorter;
-        Ids ids = new Ids();
+        TokenIdList ids = new TokenIdList();
         ids.add(vocabulary.beginOfText());
         Arrays.stream(query).limit(ofQuery).forEach(ids::add);
         ids.add(vocabulary.separator());
@@ -94,7 +94,7 @@ public final class EmbeddingEncoder {
                 fragments.add(part);
             }
         }
-        Ids ids = new Ids();
+        TokenIdList ids = new TokenIdList();
         ((FragmentTokenizer) tokenizer).encode(fragments, vocabulary::isControl, ids);
         return ids.toArray();
     }

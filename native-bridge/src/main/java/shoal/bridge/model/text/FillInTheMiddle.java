@@ -186,7 +186,7 @@ public final class FillInTheMiddle {
                         ? new Fragment.Text(vocabulary.text(id))
                         : each)
                 .toList();
-        var ids = new Ids();
+        var ids = new TokenIdList();
         tokenizer.encode(fragments, this::isReserved, ids);
         return Arrays.stream(ids.toArray()).boxed().toList();
     }

@@ -8,12 +8,12 @@ interface FragmentTokenizer extends Tokenizer {
     Vocabulary vocabulary();
 
     /** @param reserved tokens that merges must not produce from a fragment of text */
-    void encode(List<Vocabulary.Fragment> fragments, IntPredicate reserved, Ids ids);
+    void encode(List<Vocabulary.Fragment> fragments, IntPredicate reserved, TokenIdList ids);
 
     @Override
     default int[] encode(String text, boolean addSpecial, boolean parseSpecial) {
         Vocabulary vocabulary = vocabulary();
-        Ids ids = new Ids();
+        TokenIdList ids = new TokenIdList();
         if (addSpecial && vocabulary.addsBegin()) {
             ids.add(vocabulary.beginOfText());
         }

@@ -52,7 +52,7 @@ final class MessageAdapter {
             }
             messages.add(message);
         }
-        List<Map<String, @Nullable Object>> placed = new ToolTurns(probe).adapt(placeSystem(messages));
+        List<Map<String, @Nullable Object>> placed = new ToolMessageArranger(probe).adapt(placeSystem(messages));
         placed.forEach(message -> message.put("content", content(message)));
         return placed;
     }

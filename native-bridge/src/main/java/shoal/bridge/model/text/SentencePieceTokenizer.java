@@ -19,7 +19,7 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
 
     private final Vocabulary vocabulary;
     private final int[] byteTokens = new int[256];
-    private final @Nullable MergeTable merges;
+    private final @Nullable BpeMergeTable merges;
 
     /** @param mergePairs see {@link TokenizerRules#MERGES} */
     SentencePieceTokenizer(Vocabulary vocabulary, int @Nullable [] mergePairs) {
@@ -28,8 +28,8 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
         merges = mergePairs == null ? null : ranks(mergePairs);
     }
 
-    private static MergeTable ranks(int[] pairs) {
-        var table = new MergeTable(pairs.length / 2);
+    private static BpeMergeTable ranks(int[] pairs) {
+        var table = new BpeMergeTable(pairs.length / 2);
         for (int rank = 0; rank < pairs.length / 2; rank++) {
             table.add(pairs[2 * rank], pairs[2 * rank + 1], rank, -1); // The merged token is looked up by its text.
         }
@@ -42,7 +42,7 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
     }
 
     @Override
-    public void encode(List<Fragment> fragments, IntPredicate reserved, Ids ids) {
+    public void encode(List<Fragment> fragments, IntPredicate reserved, TokenIdList ids) {
         boolean afterSpecial = true;
         for (Fragment fragment : fragments) {
             switch (fragment) {
@@ -68,7 +68,7 @@ final class SentencePieceTokenizer implements FragmentTokenizer {
         }
     }
 
-    private void encodeStretch(String text, IntPredicate reserved, Ids ids) {
+    private void encodeStretch(String text, IntPredicate reserved, TokenIdList ids) {
         int count = text.codePointCount(0, text.length());
         int[] start = new int[count];
         int[] end = new int[count]; // If end equals start, the symbol was merged into its left neighbour.

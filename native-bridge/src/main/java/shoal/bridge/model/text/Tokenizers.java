@@ -65,7 +65,7 @@ public final class Tokenizers {
         return new CharacterPairTokenizer(
                 vocabulary,
                 words,
-                new Merges(vocabulary, header.requiredTexts("tokenizer.ggml.merges")),
+                new BpeMerges(vocabulary, header.requiredTexts("tokenizer.ggml.merges")),
                 dropsSpaces ? withoutSpaces : words::split);
     }
 }

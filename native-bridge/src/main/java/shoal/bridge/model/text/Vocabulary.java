@@ -103,7 +103,7 @@ final class Vocabulary {
     private final boolean addsBegin;
     private final boolean addsEnd;
     private final boolean addsSpacePrefix;
-    private final @Nullable Segmenter segmenter;
+    private final @Nullable AddedTokenSplitter segmenter;
 
     private Vocabulary(Gguf header, Defaults defaults, @Nullable TokenizerRules rules) {
         texts = header.requiredTexts("tokenizer.ggml.tokens");
@@ -167,7 +167,7 @@ final class Vocabulary {
         special.removeIf(id -> texts[id].isEmpty());
         special.sort(Comparator.comparingInt(id -> -texts[id].length()));
         swallowsSpaceBehind = swallowers(header.text("general.name"));
-        segmenter = rules == null ? null : new Segmenter(rules, texts, kinds);
+        segmenter = rules == null ? null : new AddedTokenSplitter(rules, texts, kinds);
     }
 
     /** @throws MalformedException if lists differ in length */

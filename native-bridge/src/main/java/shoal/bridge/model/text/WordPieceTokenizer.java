@@ -45,7 +45,7 @@ final class WordPieceTokenizer implements Tokenizer {
 
     @Override
     public int[] encode(String text, boolean addSpecial, boolean parseSpecial) {
-        Ids ids = new Ids();
+        TokenIdList ids = new TokenIdList();
         if (addSpecial && vocabulary.addsBegin()) {
             ids.add(vocabulary.beginOfText());
         }
@@ -79,7 +79,7 @@ final class WordPieceTokenizer implements Tokenizer {
                 && (word.codePointCount(0, word.length()) > maxWordLength || word.indexOf(WORD_START) >= 0);
     }
 
-    private void spell(String word, Ids ids) {
+    private void spell(String word, TokenIdList ids) {
         int before = ids.count();
         int at = 0;
         while (at < word.length()) {

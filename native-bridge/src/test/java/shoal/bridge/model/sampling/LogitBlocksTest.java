@@ -18,14 +18,14 @@ class LogitBlocksTest {
             }
             var blocks = new LogitBlocks(
                     logits, (count, task) -> IntStream.range(0, count).forEach(i -> task.accept(count - 1 - i)));
-            var all = new Candidates(logits);
+            var all = new TokenCandidates(logits);
             for (float logit : logits) {
                 sum += Exponential.of((double) logit - all.logit(0));
             }
             assertEquals(all.id(0), blocks.best());
             assertEquals(StrictMath.log(sum), blocks.logSum(all.logit(0)));
             for (int wanted : new int[] {1, 2, 40, 256, 300}) {
-                Candidates few = blocks.likeliest(wanted);
+                TokenCandidates few = blocks.likeliest(wanted);
                 for (int place = 0; place < Math.min(wanted, all.count()); place++) {
                     assertEquals(all.id(place), few.id(place));
                 }

@@ -362,7 +362,7 @@ class SamplerTest {
                             .thenComparingInt(id -> id))
                     .mapToInt(Integer::intValue)
                     .toArray();
-            var candidates = new Candidates(logits);
+            var candidates = new TokenCandidates(logits);
             int kept = candidates.count();
             if (random.nextBoolean()) {
                 kept = Math.min(kept, random.nextInt(kept + 1));

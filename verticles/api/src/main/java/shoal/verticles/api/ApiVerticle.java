@@ -63,8 +63,8 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.membership.PeopleBook;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.PeopleRecord;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.trace.Tracer;
@@ -88,8 +88,8 @@ public final class ApiVerticle extends VerticleBase {
     private Tracer tracer = Tracer.OFF;
     private List<Route> mounted = List.of();
     private boolean hasRoster;
-    private @Nullable PeopleBook people;
-    private @Nullable SwarmBook book;
+    private @Nullable PeopleRecord people;
+    private @Nullable LocalSwarmRecords book;
     private final InFlightRequests requests = new InFlightRequests();
     private @Nullable ShardStore store;
     private Supplier<ModelList> listed = () -> new ModelList(List.of());
@@ -162,7 +162,7 @@ public final class ApiVerticle extends VerticleBase {
     }
 
     /** Call it before the verticle is deployed. @param given null in a role's process */
-    public ApiVerticle serving(@Nullable PeopleBook given) {
+    public ApiVerticle serving(@Nullable PeopleRecord given) {
         people = given;
         return this;
     }

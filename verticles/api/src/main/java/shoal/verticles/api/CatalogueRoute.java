@@ -13,13 +13,13 @@ import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The short names that can be pulled: first those that fit this swarm, and the smallest first. One event loop. */
 final class CatalogueRoute {
-    private record Offer(Catalogue.Entry entry, @Nullable PlacementForecast forecast) {}
+    private record Offer(ModelCatalogue.Entry entry, @Nullable PlacementForecast forecast) {}
 
     private final Vertx vertx;
     private final CommandBus bus;
@@ -36,7 +36,7 @@ final class CatalogueRoute {
         if (latest == null || latest.isComplete()) {
             // The first use reads the catalogue from the jar.
             latest = vertx.executeBlocking(
-                            () -> Catalogue.entries().stream()
+                            () -> ModelCatalogue.entries().stream()
                                     .map(ModelRequirements::of)
                                     .toList(),
                             false)
@@ -59,7 +59,7 @@ final class CatalogueRoute {
         if (swarm != null) {
             ModelRecommendation.of(swarm).stream().map(ModelRecommendation::toJson).forEach(json.putArray("picks")::add);
         }
-        Catalogue.entries().stream()
+        ModelCatalogue.entries().stream()
                 .map(entry -> new Offer(entry, swarm == null ? null : swarm.forecast(ModelRequirements.of(entry))))
                 .sorted(Comparator.comparing(
                                 (Offer offer) -> offer.forecast() instanceof PlacementForecast known && !known.fits())

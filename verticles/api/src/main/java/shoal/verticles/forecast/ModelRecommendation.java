@@ -5,7 +5,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
 import shoal.codec.pipeline.MemoryAccount;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -16,7 +16,7 @@ import tools.jackson.databind.node.ObjectNode;
  */
 public record ModelRecommendation(
         String purpose,
-        Catalogue.Candidate model,
+        ModelCatalogue.Candidate model,
         PlacementForecast forecast,
         int context,
         @Nullable ModelRecommendation abler) {
@@ -40,7 +40,7 @@ public record ModelRecommendation(
     /** What the machines must measure their speed for. */
     public static List<ModelRequirements> needs() {
         return PURPOSES.stream()
-                .flatMap(purpose -> Catalogue.candidates(purpose.key).stream())
+                .flatMap(purpose -> ModelCatalogue.candidates(purpose.key).stream())
                 .map(each -> ModelRequirements.of(each.entry()))
                 .toList();
     }
@@ -51,7 +51,7 @@ public record ModelRecommendation(
     }
 
     private static Optional<ModelRecommendation> of(SwarmCapacity swarm, Purpose purpose) {
-        List<ModelRecommendation> fitting = Catalogue.candidates(purpose.key).stream()
+        List<ModelRecommendation> fitting = ModelCatalogue.candidates(purpose.key).stream()
                 .map(each -> new ModelRecommendation(
                         purpose.title,
                         each,

@@ -19,7 +19,7 @@ import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.PlacementPlanner;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 
 /**
  * What a model asks of the machines.
@@ -37,7 +37,7 @@ public record ModelRequirements(
     /** Few large models have fewer layers, so a real one can be cut at least as finely. */
     private static final int ASSUMED_LAYERS = 24;
 
-    public static ModelRequirements of(Catalogue.Entry entry) {
+    public static ModelRequirements of(ModelCatalogue.Entry entry) {
         return estimate(
                 entry.size(), entry.embeds() ? 0 : Math.round(entry.size() * entry.activeShare()), entry.type());
     }

@@ -3,7 +3,7 @@ package shoal.verticles.forecast;
 import java.util.Comparator;
 import java.util.List;
 import shoal.codec.gguf.GgmlType;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
@@ -55,8 +55,8 @@ public record SwarmCapacity(List<MachineCapacity> machines, List<String> absent)
     }
 
     /** About the longest request that these machines would answer; 0 if that is not known. */
-    public int longestContext(Catalogue.Entry model) {
-        return model.context() instanceof Catalogue.Context own
+    public int longestContext(ModelCatalogue.Entry model) {
+        return model.context() instanceof ModelCatalogue.Context own
                 ? ModelRequirements.of(model)
                         .withCache(own.bytesPerToken())
                         .longestContext(

@@ -26,7 +26,7 @@ import shoal.codec.member.Charter;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmStore;
 
@@ -38,7 +38,7 @@ final class KeysTest {
 
     private final HttpClient http =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    private PeopleBook book;
+    private PeopleRecord book;
     private PeopleKeys people;
     private ScriptedCoordinator server;
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.member.Charter;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmStore;
 import tools.jackson.databind.JsonNode;
@@ -34,7 +34,7 @@ final class PeopleApartTest {
 
     @BeforeAll
     static void start(@TempDir Path store) throws IOException {
-        PeopleBook book = new SwarmStore(store)
+        PeopleRecord book = new SwarmStore(store)
                 .found(new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
                 .people();
         var people = new PeopleKeys(book);

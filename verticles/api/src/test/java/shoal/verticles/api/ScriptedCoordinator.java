@@ -25,7 +25,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -64,7 +64,7 @@ final class ScriptedCoordinator implements AutoCloseable {
         this(null, null);
     }
 
-    ScriptedCoordinator(@Nullable PeopleBook people, @Nullable String key) {
+    ScriptedCoordinator(@Nullable PeopleRecord people, @Nullable String key) {
         Profile profile = new ProfileReader().set("api.port=0").read();
         var settings = new QuicEndpoint.Settings(
                 new Endpoint("127.0.0.1", 0),

@@ -18,7 +18,7 @@ import shoal.codec.member.Ledger;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -31,11 +31,11 @@ public final class ProgramDesk {
 
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final InstallServer server;
     private @Nullable ProgramFiles files;
 
-    public ProgramDesk(PeerNetwork peers, CommandBus bus, SwarmBook book) {
+    public ProgramDesk(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;

@@ -35,7 +35,7 @@ import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.Variable;
-import shoal.verticles.dht.SavedTable;
+import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
 import shoal.verticles.gpu.GpuDesk;
@@ -46,7 +46,7 @@ import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.EventLoopWatch;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.KnownTorrents;
+import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.trace.Tracer;
 
@@ -73,7 +73,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private @Nullable ShardStore store;
     private volatile @Nullable ComputePart compute;
     private @Nullable ProcessBus processBus;
-    private volatile @Nullable OwnCoordinators coordinators;
+    private volatile @Nullable LocalCoordinators coordinators;
     private Lifetime.Hook atExit = () -> true;
     private Supplier<Future<?>> busOpener = Future::succeededFuture;
     private volatile @Nullable Running running;
@@ -131,7 +131,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private void startInOrder() throws IOException, InterruptedException {
         atExit = environment.lifetime().atExit("drain", this::exit);
         environment.lifetime().atKill(this::crash);
-        SavedTable table = knownPeers();
+        SavedRoutingTable table = knownPeers();
         profile.links(); // A wrong link is refused before anything starts.
         var addresses = new OwnAddresses(profile);
         Path secretFile = profile.cluster().secretFile() instanceof String file ? Path.of(file) : null;
@@ -157,9 +157,9 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
         membership.started(this);
     }
 
-    private SavedTable knownPeers() {
+    private SavedRoutingTable knownPeers() {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
-        SavedTable table = SavedTable.read(
+        SavedRoutingTable table = SavedRoutingTable.read(
                 profile.store().directoryPath(), profile.cluster().name(), bootstrap);
         if (bootstrap.isEmpty() && !has(Part.RENDEZVOUS) && table.contacts().isEmpty()) {
             throw new ProfileException(
@@ -230,7 +230,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     }
 
     private void leaveNote(Running now, @Nullable Path secretFile) {
-        var note = new RunningNote(
+        var note = new PidFile(
                 ProcessHandle.current().pid(),
                 membership.role().text(),
                 now.peers().here(),
@@ -238,12 +238,12 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
         try {
             note.write(profile.store().directoryPath());
         } catch (IOException full) {
-            LOG.warn("{}. {}", full.getMessage(), RunningNote.UNWRITTEN);
+            LOG.warn("{}. {}", full.getMessage(), PidFile.UNWRITTEN);
             leaveNoteLater(now.peers().vertx(), note);
         }
     }
 
-    private void leaveNoteLater(Vertx vertx, RunningNote note) {
+    private void leaveNoteLater(Vertx vertx, PidFile note) {
         vertx.timer(1, TimeUnit.SECONDS)
                 .onSuccess(_ -> vertx.executeBlocking(() -> {
                             note.write(profile.store().directoryPath());
@@ -252,7 +252,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
                         .onFailure(_ -> leaveNoteLater(vertx, note)));
     }
 
-    private void startParts(Running now, SavedTable table) throws IOException {
+    private void startParts(Running now, SavedRoutingTable table) throws IOException {
         CommandBus bus = now.bus();
         if (membership.role() == Role.NODE && now.store().list().isEmpty()) {
             bus.tell(BusAddresses.MILESTONE, new Local.Reached(StartupMilestone.STARTED_EMPTY, "starts without shard files"));
@@ -264,7 +264,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
         tracker = has(Part.RENDEZVOUS) && profile.tracker().enabled()
                 ? OwnTracker.start(now.peers().vertx(), profile, keys)
                 : null;
-        coordinators = new OwnCoordinators(environment, now, tracer);
+        coordinators = new LocalCoordinators(environment, now, tracer);
         var verticles = new MachineVerticles(this);
         verticles.forFiles(table).forEach(now::deploy);
         if (compute instanceof ComputePart part) {
@@ -372,7 +372,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
         return Optional.ofNullable(running).map(Running::peers);
     }
 
-    public OwnCoordinators coordinators() {
+    public LocalCoordinators coordinators() {
         return Objects.requireNonNull(coordinators, "the machine has not started");
     }
 
@@ -394,7 +394,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     public void tellLinks(Consumer<TorrentLink> listener) {
         Running now = running();
         Objects.requireNonNull(tracker)
-                .tellLinks(now.peers().vertx(), now.bus(), now.store(), KnownTorrents.Variants::hybrid, listener);
+                .tellLinks(now.peers().vertx(), now.bus(), now.store(), TorrentMetadataCache.Variants::hybrid, listener);
     }
 
     /** Whether it has layers in memory, which it would hand over before it ends. */
@@ -521,7 +521,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
         store = null;
         if (files != null) {
             try {
-                RunningNote.remove(profile.store().directoryPath());
+                PidFile.remove(profile.store().directoryPath());
                 files.close();
             } catch (IOException unclosed) {
                 LOG.warn("the store was not closed: {}", unclosed.getMessage());

@@ -23,7 +23,7 @@ import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.dht.DhtVerticle;
-import shoal.verticles.dht.SavedTable;
+import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.guard.HeartbeatVerticle;
@@ -31,8 +31,8 @@ import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.link.LinkVerticle;
-import shoal.verticles.membership.Gossip;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.GossipTargets;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -47,7 +47,7 @@ import shoal.verticles.swarmstate.ClusterStateVerticle;
 import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.wake.WakeVerticle;
 
-/** Lists the verticles of a machine's parts, in the order of their start. Those that come and go belong to {@link ComputePart} and {@link OwnCoordinators}. */
+/** Lists the verticles of a machine's parts, in the order of their start. Those that come and go belong to {@link ComputePart} and {@link LocalCoordinators}. */
 final class MachineVerticles {
     private static final Logger LOG = LoggerFactory.getLogger(MachineVerticles.class);
 
@@ -76,7 +76,7 @@ final class MachineVerticles {
     }
 
     /** Those that find peers, and that check, hand out and fetch files. */
-    List<Deployable> forFiles(SavedTable table) throws IOException {
+    List<Deployable> forFiles(SavedRoutingTable table) throws IOException {
         var all = new ArrayList<Deployable>();
         all.add(new ScrubVerticle(bus, files.integrity(), this::isIdle, ScrubVerticle.INTERVAL)
                 .yieldingUnless(time -> compute == null || compute.stages().isQuietFor(time)));
@@ -90,7 +90,7 @@ final class MachineVerticles {
                         announced,
                         membership.clock())
                 .withClients(connected ->
-                        membership.records() instanceof SwarmBook book ? Gossip.dhtClients(book, connected) : Set.of())
+                        membership.records() instanceof LocalSwarmRecords book ? GossipTargets.dhtClients(book, connected) : Set.of())
                 .remembering(table));
         if (machine.has(Part.SEEDER)) {
             all.add(new PieceServerVerticle(quic, files, bus, profile));
@@ -199,7 +199,7 @@ final class MachineVerticles {
                                 tracker == null ? () -> 0 : tracker.securePort(),
                                 () -> machine.coordinators().all().stream()
                                         .findFirst()
-                                        .map(Coordination::profile)
+                                        .map(CoordinatorConfig::profile)
                                         .orElse(profile))
                         .tracedBy(machine.tracer());
     }

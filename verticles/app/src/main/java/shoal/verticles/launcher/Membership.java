@@ -11,11 +11,11 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.config.Profile;
-import shoal.verticles.dht.SavedTable;
+import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.store.ShardStore;
 
@@ -48,7 +48,7 @@ public interface Membership {
     @Nullable PeerAuthorizer admission();
 
     /** The swarm's records; null in a cluster without invitations. */
-    default @Nullable SwarmBook records() {
+    default @Nullable LocalSwarmRecords records() {
         return null;
     }
 
@@ -64,7 +64,7 @@ public interface Membership {
     void limit(ShardStore store, long quotaBytes) throws IOException;
 
     /** Finds the way into the swarm. @param configured as the profile has it, without a word from any peer */
-    Entry enter(Machine machine, Entry configured, Identity identity, SavedTable table)
+    Entry enter(Machine machine, Entry configured, Identity identity, SavedRoutingTable table)
             throws IOException, InterruptedException;
 
     /** QUIC is open, and no part has started. */

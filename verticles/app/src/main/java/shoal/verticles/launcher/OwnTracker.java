@@ -23,7 +23,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.store.KnownTorrents;
+import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.tracker.TrackerVerticle;
@@ -86,7 +86,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
             Vertx vertx,
             CommandBus bus,
             ShardStore store,
-            Function<KnownTorrents.Variants, TorrentLink> version,
+            Function<TorrentMetadataCache.Variants, TorrentLink> version,
             Consumer<TorrentLink> listener) {
         Set<Hash256> told = ConcurrentHashMap.newKeySet();
         Consumer<Hash256> tell = infoHash -> {

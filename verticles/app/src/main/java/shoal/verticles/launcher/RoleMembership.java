@@ -13,7 +13,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.config.Profile;
-import shoal.verticles.dht.SavedTable;
+import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.identity.ServerKeys;
@@ -79,7 +79,7 @@ public final class RoleMembership implements Membership {
     }
 
     @Override
-    public Entry enter(Machine machine, Entry configured, Identity identity, SavedTable table)
+    public Entry enter(Machine machine, Entry configured, Identity identity, SavedRoutingTable table)
             throws IOException, InterruptedException {
         Profile profile = machine.profile();
         Frame.Welcome welcome = role == Role.RENDEZVOUS && profile.bootstrap().isEmpty()

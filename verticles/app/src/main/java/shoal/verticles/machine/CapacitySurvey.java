@@ -22,13 +22,13 @@ import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.RoundTripProbe;
 
 /** Asks each member for its capacity, and answers for this one. It needs neither a model nor a coordinator. One event loop. */
-record CapacitySurvey(Machine.Running node, IntSupplier threads, SwarmBook book) {
+record CapacitySurvey(Machine.Running node, IntSupplier threads, LocalSwarmRecords book) {
     private static final Duration CALL_TIMEOUT = Duration.ofSeconds(3);
     private static final Duration MEASURING_TIMEOUT = Duration.ofSeconds(30);
 

@@ -26,23 +26,23 @@ import shoal.verticles.coordinator.model.ModelFinder;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.placement.PlacementService;
 import shoal.verticles.forecast.ModelRequirements;
-import shoal.verticles.launcher.Coordination;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.launcher.CoordinatorConfig;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Answers {@link BusAddresses#FORECAST} by planning as the model's coordinator will, without starting one. One event loop. */
 final class ForecastVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final SwarmBook book;
-    private final LoadingVerticle.Coordinations coordinations;
+    private final LocalSwarmRecords book;
+    private final ModelLoadingVerticle.Coordinations coordinations;
     private final NodeCommandClient commands;
     private final MemberNodes members;
 
     /** By the models' digests, so that each header is read once. */
     private final Map<String, Future<ModelRequirements>> needs = new HashMap<>();
 
-    ForecastVerticle(PeerNetwork peers, CommandBus bus, SwarmBook book, LoadingVerticle.Coordinations coordinations) {
+    ForecastVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, ModelLoadingVerticle.Coordinations coordinations) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -78,11 +78,11 @@ final class ForecastVerticle extends VerticleBase {
                 .compose(wish -> find(wish).compose(model -> nodes.compose(all -> place(wish, model, all))));
     }
 
-    private Future<Coordination> coordination(SwarmModel listed) {
+    private Future<CoordinatorConfig> coordination(SwarmModel listed) {
         return vertx.executeBlocking(() -> coordinations.of(listed), false);
     }
 
-    private Future<ServedModel> find(Coordination wish) {
+    private Future<ServedModel> find(CoordinatorConfig wish) {
         return new ModelFinder(vertx, peers, bus, wish.profile(), wish.preset(), wish.origin()).find();
     }
 
@@ -118,13 +118,13 @@ final class ForecastVerticle extends VerticleBase {
         });
     }
 
-    private PlacementService placer(Coordination wish, ServedModel model, List<Result.Capabilities> nodes) {
+    private PlacementService placer(CoordinatorConfig wish, ServedModel model, List<Result.Capabilities> nodes) {
         KvCacheTypeSelector cache = members.cacheChoice(wish.profile().compute().cache(), nodes);
         cache.review(model);
         return new PlacementService(vertx, peers, bus, commands, wish.profile(), cache, () -> 0);
     }
 
-    private Future<Map<NodeId, List<LayerRange>>> place(Coordination wish, ServedModel model, List<Result.Capabilities> all) {
+    private Future<Map<NodeId, List<LayerRange>>> place(CoordinatorConfig wish, ServedModel model, List<Result.Capabilities> all) {
         Hash256 root = model.manifest().modelRoot();
         if (all.stream()
                 .flatMap(node -> node.loaded().stream())

@@ -15,7 +15,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileDraft;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 
 /** The machine of {@code shoal join}, which coordinates for as long as the roster lets it take over. */
 public final class InvitedMembership extends RosterMembership {
@@ -23,7 +23,7 @@ public final class InvitedMembership extends RosterMembership {
 
     /** @param listener gets the bus before the machine can be given work */
     public InvitedMembership(
-            Environment environment, MachineSettings settings, SwarmBook book, Consumer<CommandBus> listener)
+            Environment environment, MachineSettings settings, LocalSwarmRecords book, Consumer<CommandBus> listener)
             throws IOException {
         super(environment, settings, book, settings.membersPort(book.machine()));
         this.listener = listener;

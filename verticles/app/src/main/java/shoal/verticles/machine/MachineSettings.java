@@ -19,7 +19,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.ApiKey;
 import shoal.verticles.launcher.OwnAddresses;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import tools.jackson.databind.node.BooleanNode;
 
 /**
@@ -56,7 +56,7 @@ public record MachineSettings(
                 store,
                 software,
                 machineName,
-                reader.storeDirectory(SwarmBook.files(store)).read(),
+                reader.storeDirectory(LocalSwarmRecords.files(store)).read(),
                 SettingScope.forCharter(reader),
                 reader.isSet("cluster.eventBus"),
                 SettingNames.COMMON.stream()
@@ -107,7 +107,7 @@ public record MachineSettings(
 
     /** The store of the machine's files, where a link's model is fetched to. */
     public Path files() {
-        return SwarmBook.files(store);
+        return LocalSwarmRecords.files(store);
     }
 
     /** @throws ProfileException if the swarm is private and this machine would announce its models */

@@ -8,10 +8,10 @@ import shoal.codec.command.Result;
 import shoal.codec.wire.Right;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 
 /** Learns of the members that compute what a coordinator would learn, where none runs. One event loop. */
-record MemberNodes(SwarmBook book, NodeCommandClient commands) {
+record MemberNodes(LocalSwarmRecords book, NodeCommandClient commands) {
     /** A machine that takes longer is left out. */
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 

@@ -17,7 +17,7 @@ import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Member;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.QuicEndpoint;
@@ -33,14 +33,14 @@ final class MemberReach implements AddressWatch.Listener {
     private static final int SOUGHT_SUCCESSORS = 2;
 
     private final MachineSettings settings;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final RosterMembership membership;
-    private final Announcement announcement;
+    private final MdnsAnnouncement announcement;
     private int searches;
     private long nextSearchNanos = System.nanoTime() + SEARCHES.nanos(0);
 
-    MemberReach(Environment environment, MachineSettings settings, SwarmBook book, RosterMembership membership) {
-        announcement = new Announcement(environment);
+    MemberReach(Environment environment, MachineSettings settings, LocalSwarmRecords book, RosterMembership membership) {
+        announcement = new MdnsAnnouncement(environment);
         this.settings = settings;
         this.book = book;
         this.membership = membership;

@@ -28,7 +28,7 @@ import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -56,8 +56,8 @@ public final class OwnerMembership extends RosterMembership {
     public record Seeds(
             Path folder,
             Map<String, String> projectors,
-            List<ArrivingFile> arriving,
-            BiConsumer<ArrivingFile, Path> arrived,
+            List<DownloadingModel> arriving,
+            BiConsumer<DownloadingModel, Path> arrived,
             BiConsumer<Path, Metainfo> restore) {
         public Seeds {
             arriving = List.copyOf(arriving);
@@ -66,7 +66,7 @@ public final class OwnerMembership extends RosterMembership {
 
     /** @param mapsPort whether to ask the router for a port */
     public OwnerMembership(
-            Environment environment, MachineSettings settings, SwarmBook book, Seeds seeds, boolean mapsPort)
+            Environment environment, MachineSettings settings, LocalSwarmRecords book, Seeds seeds, boolean mapsPort)
             throws IOException {
         super(environment, settings, book, settings.ownersPort());
         this.seeds = seeds;
@@ -123,7 +123,7 @@ public final class OwnerMembership extends RosterMembership {
     public void started(Machine started) throws IOException {
         requireMembership();
         Machine.Running node = started.running();
-        for (ArrivingFile file : arriving()) {
+        for (DownloadingModel file : arriving()) {
             var completion = new LinkVerticle.Completion(
                     LAYERS_FIRST, whole -> seeds.arrived().accept(file, whole.path()));
             node.deploy(new LinkVerticle(node.bus(), List.of(file.link()), completion));
@@ -163,12 +163,12 @@ public final class OwnerMembership extends RosterMembership {
     }
 
     /** The models that were not whole at the start. */
-    public List<ArrivingFile> arriving() {
+    public List<DownloadingModel> arriving() {
         return seeds.arriving();
     }
 
     /** How many bytes of one of them are here. */
-    public long verifiedBytes(ArrivingFile file) {
+    public long verifiedBytes(DownloadingModel file) {
         return machine()
                 .running()
                 .store()

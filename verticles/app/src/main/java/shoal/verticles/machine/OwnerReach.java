@@ -18,7 +18,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.AddressScopes;
 
 /** Keeps the owner's machine reachable: its present addresses stand in the roster and in mDNS, and the router forwards its port. */
@@ -31,13 +31,13 @@ final class OwnerReach implements AddressWatch.Listener {
 
     private final Environment environment;
     private final MachineSettings settings;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final RosterMembership membership;
     private final int port;
     private final boolean mapsPort;
     private final CompletableFuture<String> router = new CompletableFuture<>();
     private volatile @Nullable PortMapping mapping;
-    private final Announcement announcement;
+    private final MdnsAnnouncement announcement;
     private boolean hasAnnounced;
     private int refusals;
     private long nextAskNanos = System.nanoTime();
@@ -45,11 +45,11 @@ final class OwnerReach implements AddressWatch.Listener {
     OwnerReach(
             Environment environment,
             MachineSettings settings,
-            SwarmBook book,
+            LocalSwarmRecords book,
             RosterMembership membership,
             boolean mapsPort) {
         this.environment = environment;
-        announcement = new Announcement(environment);
+        announcement = new MdnsAnnouncement(environment);
         this.settings = settings;
         this.book = book;
         this.membership = membership;

@@ -31,18 +31,18 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileDraft;
 import shoal.verticles.coordinator.model.ModelOrigin;
-import shoal.verticles.dht.SavedTable;
+import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.NodeMemoryBudget;
-import shoal.verticles.launcher.Coordination;
+import shoal.verticles.launcher.CoordinatorConfig;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.Membership;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.Part;
 import shoal.verticles.membership.MembershipVerticle;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.models.ModelsVerticle;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerNetwork;
@@ -56,7 +56,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
 
     final Environment environment;
     final MachineSettings settings;
-    final SwarmBook book;
+    final LocalSwarmRecords book;
     final Departure departure = new Departure();
     private volatile @Nullable Drain drain;
     private final Profile chosen;
@@ -68,7 +68,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     private @Nullable SwarmView view;
     private volatile Consumer<String> pipelineListener = _ -> {};
 
-    RosterMembership(Environment environment, MachineSettings settings, SwarmBook book, int port) {
+    RosterMembership(Environment environment, MachineSettings settings, LocalSwarmRecords book, int port) {
         this.environment = environment;
         this.settings = settings;
         this.book = book;
@@ -132,7 +132,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     }
 
     @Override
-    public SwarmBook records() {
+    public LocalSwarmRecords records() {
         return book;
     }
 
@@ -166,7 +166,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
 
     /** A member knows its swarm already, and must start while the owner's machine is off. */
     @Override
-    public Entry enter(Machine starting, Entry configured, Identity identity, SavedTable table) {
+    public Entry enter(Machine starting, Entry configured, Identity identity, SavedRoutingTable table) {
         return new Entry(configured.secret(), configured.secretFile(), null, mayHaveBus() ? Bus.ON_DEMAND : Bus.NONE);
     }
 
@@ -186,7 +186,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     @Override
     public void beforeRequests(Machine starting, @Nullable ApiVerticle server) {
         Machine.Running node = starting.running();
-        node.deploy(new LoadingVerticle(starting, book, this::coordination));
+        node.deploy(new ModelLoadingVerticle(starting, book, this::coordination));
         if (server != null) {
             node.deploy(new ForecastVerticle(node.peers(), node.bus(), book, this::coordination));
             server.withRoster(
@@ -227,7 +227,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 () -> NodeMemoryBudget.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
-        node.deploy(new OrderDesk(started, settings.store(), book, view, departure, answers, toldStart));
+        node.deploy(new AdminHandler(started, settings.store(), book, view, departure, answers, toldStart));
         drain = answers;
     }
 
@@ -243,7 +243,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         }
     }
 
-    private Coordination coordination(SwarmModel model) throws IOException {
+    private CoordinatorConfig coordination(SwarmModel model) throws IOException {
         // Another administrator may have changed the swarm's keys since the start.
         Profile signed = SettingScope.apply(book.roster().charter(), machine().profile());
         Profile profile = ofCoordinator(draft(signed, Role.COORDINATOR), model).profile();
@@ -260,7 +260,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                         book.isOwner() ? 0 : book.roster().charter().modelBytes(),
                         model.source(),
                         Overlays.NONE);
-        return new Coordination(
+        return new CoordinatorConfig(
                 profile,
                 model.preset(),
                 origin,

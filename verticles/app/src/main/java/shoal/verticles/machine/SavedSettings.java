@@ -14,7 +14,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.disk.AtomicFile;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -69,7 +69,7 @@ public record SavedSettings(Path file, SortedMap<String, JsonNode> values) {
      */
     public static Path whileAlone(Path above) throws IOException {
         for (Path store : List.of(above.resolve("up"), above.resolve("join"))) {
-            if (Files.exists(store.resolve(NAME)) && SwarmBook.open(store).isEmpty()) {
+            if (Files.exists(store.resolve(NAME)) && LocalSwarmRecords.open(store).isEmpty()) {
                 return store;
             }
         }

@@ -20,7 +20,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -30,7 +30,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** What one machine can tell about its swarm, for {@code shoal status}. */
 public final class SwarmView {
     private final PeerNetwork peers;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final String software;
     private final Context loop;
     private final CommandBus bus;
@@ -38,7 +38,7 @@ public final class SwarmView {
     private final Profile.Api api;
     private final MachineWarnings warnings;
 
-    SwarmView(Machine machine, SwarmBook book, @Nullable String page, String software) {
+    SwarmView(Machine machine, LocalSwarmRecords book, @Nullable String page, String software) {
         Machine.Running node = machine.running();
         this.software = software;
         this.book = book;
@@ -72,11 +72,11 @@ public final class SwarmView {
     }
 
     /** The roster alone, which a machine knows also while nothing runs. */
-    public static Reply.Roster roster(SwarmBook book, String software) {
+    public static Reply.Roster roster(LocalSwarmRecords book, String software) {
         return roster(book, member -> row(book, software, member, null, null));
     }
 
-    private static Reply.Roster roster(SwarmBook book, Function<Member, Reply.Member> row) {
+    private static Reply.Roster roster(LocalSwarmRecords book, Function<Member, Reply.Member> row) {
         Roster roster = book.roster();
         return new Reply.Roster(
                 roster.charter().name(),
@@ -86,7 +86,7 @@ public final class SwarmView {
     }
 
     private static Reply.Member row(
-            SwarmBook book, String software, Member member, @Nullable Boolean isOn, @Nullable PeerConnection link) {
+            LocalSwarmRecords book, String software, Member member, @Nullable Boolean isOn, @Nullable PeerConnection link) {
         boolean isOwner =
                 book.administration().hasOwner() && member.equals(book.roster().owner());
         String right =

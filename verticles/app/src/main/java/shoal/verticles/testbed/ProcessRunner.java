@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Run;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 
 /**
  * Runs each command as a process, on this machine's loopback.
@@ -36,7 +36,7 @@ record ProcessRunner(UnaryOperator<List<String>> program) implements Runner {
 
     /** A machine in the background is nobody's child, and is found by its store. */
     private static void killMachinesBelow(Path folder, int depth) throws IOException {
-        Orders.process(folder)
+        AdminClient.process(folder)
                 .filter(machine -> !machine.equals(ProcessHandle.current()) && machine.destroyForcibly())
                 .ifPresent(Run::awaitEnd);
         if (depth > 0

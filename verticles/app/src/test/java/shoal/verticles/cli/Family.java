@@ -28,11 +28,11 @@ import java.util.stream.Stream;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.files.CommandPeer;
-import shoal.verticles.disk.WriteFaults;
+import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Run;
-import shoal.verticles.machine.Orders;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.machine.AdminClient;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 
@@ -54,7 +54,7 @@ final class Family {
     private record Thing(Kind kind, String name, String secret) {}
 
     /** @param isHeard whether a machine's records have it */
-    private record Fact(boolean exists, Predicate<SwarmBook> isHeard) {}
+    private record Fact(boolean exists, Predicate<LocalSwarmRecords> isHeard) {}
 
     private final Function<String, Computer> computers;
     private final Random random;
@@ -121,7 +121,7 @@ final class Family {
         int writes = dice.nextInt(5);
         Computer victim = dice.nextInt(3) > 0 ? machine : machines.get(dice.nextInt(machines.size()));
         note(victim, "has room for " + writes + " writes");
-        try (var _ = new WriteFaults(victim.home, writes)) {
+        try (var _ = new WriteFaultInjector(victim.home, writes)) {
             act(machine, dice);
             if (dice.nextBoolean()) {
                 switchOff(victim);
@@ -132,7 +132,7 @@ final class Family {
 
     private void act(Computer machine, Random dice) throws IOException {
         int what = dice.nextInt(16);
-        Kind kind = book(machine).filter(SwarmBook::isAdministrator).isPresent()
+        Kind kind = book(machine).filter(LocalSwarmRecords::isAdministrator).isPresent()
                 ? Kind.values()[dice.nextInt(3)]
                 : Kind.MODEL;
         if (!isOn(machine)) {
@@ -178,7 +178,7 @@ final class Family {
                 .ifPresent(this::visit);
     }
 
-    private static boolean has(SwarmBook book, Thing thing) {
+    private static boolean has(LocalSwarmRecords book, Thing thing) {
         return switch (thing.kind) {
             case PERSON -> book.people().all().withKey(thing.secret).isPresent();
             case GUEST -> !book.roster().named(thing.name).isEmpty();
@@ -192,7 +192,7 @@ final class Family {
     }
 
     private void remove(Computer machine, Kind kind) {
-        SwarmBook before = book(machine).orElse(null);
+        LocalSwarmRecords before = book(machine).orElse(null);
         Thing thing = facts.keySet().stream()
                 .filter(each -> before != null && each.kind == kind && facts.get(each).exists && has(before, each))
                 .findFirst()
@@ -309,7 +309,7 @@ final class Family {
     }
 
     private void doubtUnheard(List<Computer> living, BiPredicate<Thing, Fact> mayBeLost) {
-        List<SwarmBook> books = living.stream()
+        List<LocalSwarmRecords> books = living.stream()
                 .filter(this::isMember)
                 .flatMap(machine -> book(machine).stream())
                 .toList();
@@ -386,11 +386,11 @@ final class Family {
     }
 
     private static boolean isOn(Computer machine) throws IOException {
-        return Orders.isRunning(store(machine));
+        return AdminClient.isRunning(store(machine));
     }
 
-    private static Optional<SwarmBook> book(Computer machine) {
-        return assertDoesNotThrow(() -> SwarmBook.open(store(machine)));
+    private static Optional<LocalSwarmRecords> book(Computer machine) {
+        return assertDoesNotThrow(() -> LocalSwarmRecords.open(store(machine)));
     }
 
     private Run run(Computer machine, String... words) {

@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.member.Charter;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -38,7 +38,7 @@ final class ForgetCachesTest {
         }
     }
 
-    private static SwarmBook found(SwarmStore store, String name) throws Exception {
+    private static LocalSwarmRecords found(SwarmStore store, String name) throws Exception {
         return store.found(new Charter(name, name, false, List.of(), List.of(), List.of(), 0), "desk");
     }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lab.Run;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -109,7 +109,7 @@ final class JoinIT {
                             "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby(, copy \\d+ %)? +this machine.*attic – kitchen +direct .*"),
                     status);
 
-            try (var orders = new Orders(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
+            try (var orders = new AdminClient(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
                 orders.give(new Order.Status());
                 Streams.UnderWay answers = atKitchen.begin(2);
                 answers.awaitAll();

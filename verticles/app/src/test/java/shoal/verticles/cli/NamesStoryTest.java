@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.json.JsonMapper;
@@ -166,7 +166,7 @@ final class NamesStoryTest {
         ann.command("run", "model.gguf", "Once", "--tokens", "1");
 
         ann.command("leave");
-        Testbed.await(() -> !Orders.isRunning(directory.resolve("ann/.shoal/up")), () -> "ann's Shoal has not ended");
+        Testbed.await(() -> !AdminClient.isRunning(directory.resolve("ann/.shoal/up")), () -> "ann's Shoal has not ended");
         String club = Computer.code(said(testbed.on("club"), "up", "-d", "--name", "club"));
         String joined = said(ann, "join", club, "-d");
 

@@ -41,7 +41,7 @@ import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Namespaces;
 import shoal.verticles.lab.Run;
 import shoal.verticles.lab.UdpPath;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
@@ -179,7 +179,7 @@ final class OpenPortsIT {
                     .join();
 
             Path store = directory.resolve("member");
-            Identity key = SwarmBook.machineKey(store);
+            Identity key = LocalSwarmRecords.machineKey(store);
             InvitationCode code = InvitationCode.parse(up.firstInvitation());
             QuicEndpoint guest = open("bob", key, "", null);
             PeerConnection owner = guest.connectAsGuest(door).await();

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Testbed;
@@ -92,7 +92,7 @@ final class PublishedModelsIT {
     void theCatalogueHasTheSizeThatTheHubsHeadersGive(String name) throws IOException {
         try {
             assertEquals(
-                    Objects.requireNonNull(Catalogue.find(name)).size(),
+                    Objects.requireNonNull(ModelCatalogue.find(name)).size(),
                     Models.preview(name, Environment.ofProcess()).size(),
                     1e5);
         } catch (HubUnavailableException away) {

@@ -49,7 +49,7 @@ import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.SmallCheckpoint;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -108,7 +108,7 @@ final class PullStoryTest {
         assertEquals(model.length, disk(phone, "Tales", "laptop").path("bytes").asLong());
         assertTellsAStory(phone, "tales");
         phone.crash();
-        SwarmBook.open(directory.resolve("phone/.shoal/join"))
+        LocalSwarmRecords.open(directory.resolve("phone/.shoal/join"))
                 .orElseThrow()
                 .models()
                 .put(ModelEntry.tombstone("Tales", System.currentTimeMillis() + 60_000, ModelEntry.State.REMOVED));
@@ -253,7 +253,7 @@ final class PullStoryTest {
         expect(200, "success", desk, "create", "{'model':'teller','from':'@','system':'Whisper.'}");
         expect(403, "private swarm", laptop, "copy", "{'source':'teller','destination':'other'}");
         assertFalse(Files.readString(
-                        SwarmBook.open(directory.resolve("laptop/.shoal/join"))
+                        LocalSwarmRecords.open(directory.resolve("laptop/.shoal/join"))
                                 .orElseThrow()
                                 .folder()
                                 .resolve("models"),

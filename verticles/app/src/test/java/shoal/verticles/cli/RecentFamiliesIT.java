@@ -40,7 +40,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.lab.Run;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.RoleMembership;
-import shoal.verticles.launcher.RunningNote;
+import shoal.verticles.launcher.PidFile;
 import shoal.verticles.store.ModelSplitter;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -143,7 +143,7 @@ final class RecentFamiliesIT {
                     api.awaitHealth();
                 }
                 Endpoint door =
-                        RunningNote.read(directory.resolve(name)).orElseThrow().quic();
+                        PidFile.read(directory.resolve(name)).orElseThrow().quic();
                 for (JsonNode prompt : model.path("prompts")) {
                     List<Integer> expected = prompt.at("/exact/greedy")
                             .valueStream()

@@ -13,7 +13,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.testbed.Computer;
 import tools.jackson.databind.JsonNode;
 
@@ -29,7 +29,7 @@ final class SearchStoryTest {
             try (InputStream in = URI.create(api + "/shoal/catalogue").toURL().openStream()) {
                 List<JsonNode> offers =
                         Checkout.JSON.readTree(in).path("models").valueStream().toList();
-                assertEquals(Catalogue.entries().size(), offers.size());
+                assertEquals(ModelCatalogue.entries().size(), offers.size());
                 assertEquals(
                         offers.stream()
                                 .sorted(Comparator.comparing((JsonNode each) ->

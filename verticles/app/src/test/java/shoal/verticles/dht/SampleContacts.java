@@ -15,10 +15,10 @@ public final class SampleContacts {
     private SampleContacts() {}
 
     public static void write(Path store) throws IOException {
-        SavedTable.read(store, "shoal", List.of()).with(ALL, 20_000).write();
+        SavedRoutingTable.read(store, "shoal", List.of()).with(ALL, 20_000).write();
     }
 
     public static List<Contact> read(Path store) {
-        return SavedTable.read(store, "shoal", List.of()).contacts();
+        return SavedRoutingTable.read(store, "shoal", List.of()).contacts();
     }
 }

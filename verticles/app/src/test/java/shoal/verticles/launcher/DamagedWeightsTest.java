@@ -24,7 +24,7 @@ import shoal.codec.gguf.TensorInfo;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.store.Integrity;
+import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.Rot;
 import shoal.verticles.store.StoredFile;
 import tools.jackson.databind.JsonNode;
@@ -136,7 +136,7 @@ class DamagedWeightsTest {
     }
 
     /** What the scrubber does when the node is idle. */
-    private static void checkAgain(Integrity integrity) {
+    private static void checkAgain(PieceVerifier integrity) {
         try {
             integrity.beginPass();
             assertTrue(integrity.checkDue());

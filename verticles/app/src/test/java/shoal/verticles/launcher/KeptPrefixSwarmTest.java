@@ -45,7 +45,7 @@ import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.client.BlockingWait;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageRegistry;
@@ -225,7 +225,7 @@ class KeptPrefixSwarmTest {
     /** A loan that is on its way has its files in the same folder. */
     private Path kept(String node) throws IOException {
         try (Stream<Path> files = Files.list(directory.resolve(node).resolve("kept"))) {
-            return files.filter(file -> file.toString().endsWith(CacheFolder.KEPT))
+            return files.filter(file -> file.toString().endsWith(KvCacheFolder.KEPT))
                     .findFirst()
                     .orElseThrow();
         }

@@ -144,7 +144,7 @@ class LastNodeTest {
     }
 
     private Endpoint address(Role role) throws IOException {
-        return RunningNote.read(directory.resolve(role.text())).orElseThrow().quic();
+        return PidFile.read(directory.resolve(role.text())).orElseThrow().quic();
     }
 
     private HttpRequest.Builder request(String path) {

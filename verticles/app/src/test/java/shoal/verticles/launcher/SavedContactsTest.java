@@ -21,7 +21,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
-import shoal.verticles.dht.SavedTable;
+import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.environment.Environment;
 
 /** A rendezvous and two nodes in this process. The rendezvous ends, and one node starts again on another port. */
@@ -72,7 +72,7 @@ class SavedContactsTest {
     }
 
     private boolean hasSaved(String store, Endpoint address) {
-        return SavedTable.read(directory.resolve(store), CLUSTER, List.of()).contacts().stream()
+        return SavedRoutingTable.read(directory.resolve(store), CLUSTER, List.of()).contacts().stream()
                 .anyMatch(contact -> contact.endpoints().contains(address));
     }
 
@@ -112,6 +112,6 @@ class SavedContactsTest {
         process.start();
         return new Started(
                 process,
-                RunningNote.read(directory.resolve(store)).orElseThrow().quic());
+                PidFile.read(directory.resolve(store)).orElseThrow().quic());
     }
 }

@@ -275,7 +275,7 @@ final class SmallSwarm implements AutoCloseable {
     }
 
     Endpoint address(String name) throws IOException {
-        return RunningNote.read(directory.resolve(name)).orElseThrow().quic();
+        return PidFile.read(directory.resolve(name)).orElseThrow().quic();
     }
 
     @Override

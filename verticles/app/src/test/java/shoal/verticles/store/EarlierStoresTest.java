@@ -30,9 +30,9 @@ import shoal.codec.wire.Right;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.SampleContacts;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.machine.RoleStores;
+import shoal.verticles.machine.RoleStoreMigration;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -87,7 +87,7 @@ class EarlierStoresTest {
             assertEquals(SampleContacts.ALL, SampleContacts.read(root));
         }
         if (archive.contains("swarm")) {
-            SwarmBook book = SwarmBook.open(root).orElseThrow();
+            LocalSwarmRecords book = LocalSwarmRecords.open(root).orElseThrow();
             assertTrue(book.isOwner());
             assertEquals("kitchen", book.name());
             Ledger.Entry invited = new Administrator(book).ledger().entries().getFirst();
@@ -102,7 +102,7 @@ class EarlierStoresTest {
     @Test
     void aStoreWithAKeyForEachRoleBecomesOneMachinesAndKeepsItsSwarm() throws IOException {
         unpack(STORES.resolve("4afac4a9-contacts1-known1-map2-swarm1.zip"));
-        NodeId owner = SwarmBook.open(root).orElseThrow().owner();
+        NodeId owner = LocalSwarmRecords.open(root).orElseThrow().owner();
         Files.copy(
                 root.resolve("identity.pem"),
                 Files.createDirectories(root.resolve("coordinator0")).resolve("identity.pem"));
@@ -112,8 +112,8 @@ class EarlierStoresTest {
                 Files.createDirectories(root.resolve("rendezvous/shards")).resolve("pushed.gguf"), "pushed");
 
         for (int again = 0; again < 2; again++) {
-            RoleStores.migrate(root);
-            SwarmBook book = SwarmBook.open(root).orElseThrow();
+            RoleStoreMigration.migrate(root);
+            LocalSwarmRecords book = LocalSwarmRecords.open(root).orElseThrow();
             assertEquals(owner, book.owner(), "members and invitations know this id");
             assertEquals(owner, book.machine());
             assertEquals(

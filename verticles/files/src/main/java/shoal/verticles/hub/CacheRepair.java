@@ -23,7 +23,7 @@ public final class CacheRepair {
     public boolean restore(FileRepair repair) throws IOException {
         Path file = repair.file();
         if (liesIn(settings.conversionCache(), file)) {
-            return new Conversions(settings, listener).restore(repair);
+            return new ConversionCache(settings, listener).restore(repair);
         }
         if (!liesIn(settings.hubCache(), file)) {
             return false;

@@ -21,7 +21,7 @@ import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RemoteFile;
 import shoal.verticles.web.ResumableDownload;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 import tools.jackson.core.JacksonException;
@@ -39,14 +39,14 @@ final class HubClient {
     private final HubSettings settings;
     private final HubAddress address;
     private final ResolveListener listener;
-    private final Retries.Sleeper sleeper;
+    private final RetryPolicy.Sleeper sleeper;
     private final WebClient web;
     private final Map<URI, RemoteFile> remotes = new HashMap<>();
 
     private record Page(JsonNode json, @Nullable URI next) {}
 
     /** @throws HubUnavailableException in offline mode */
-    HubClient(HubSettings settings, HubAddress address, ResolveListener listener, Retries.Sleeper sleeper)
+    HubClient(HubSettings settings, HubAddress address, ResolveListener listener, RetryPolicy.Sleeper sleeper)
             throws IOException {
         String offline = settings.offlineVariable();
         if (offline != null) {
@@ -112,10 +112,10 @@ final class HubClient {
     void download(String commit, HubFile file, Path partial) throws IOException {
         URI source = source(commit, file);
         boolean resumed = Files.exists(partial);
-        var target = new BlobTarget(file, partial, listener);
+        var target = new PartialBlob(file, partial, listener);
         try {
             new ResumableDownload(web, source, settings.downloadTimeout(), 0, target)
-                    .run(new Retries(ResumableDownload.ATTEMPTS, sleeper, listener));
+                    .run(new RetryPolicy(ResumableDownload.ATTEMPTS, sleeper, listener));
         } catch (IOException failure) {
             throw explain(failure, file.path());
         }
@@ -135,9 +135,9 @@ final class HubClient {
 
     /** Fills {@code partial} with what an earlier version has. {@link #download} must follow, and reports what fails there too. */
     void reuse(Path earlier, String commit, HubFile file, Path partial) {
-        var update = new TensorUpdate(remote(commit, file), settings.downloadTimeout(), file, listener);
+        var update = new DeltaUpdate(remote(commit, file), settings.downloadTimeout(), file, listener);
         // It does not wait for the network, since the download that follows does.
-        var retries = new Retries(LIST_ATTEMPTS, sleeper, listener::note);
+        var retries = new RetryPolicy(LIST_ATTEMPTS, sleeper, listener::note);
         try {
             while (true) {
                 try {
@@ -158,7 +158,7 @@ final class HubClient {
     byte[] read(String commit, HubFile file, long first, int count) throws IOException {
         try {
             return remote(commit, file)
-                    .read(first, count, settings.downloadTimeout(), new Retries(LIST_ATTEMPTS, sleeper, listener));
+                    .read(first, count, settings.downloadTimeout(), new RetryPolicy(LIST_ATTEMPTS, sleeper, listener));
         } catch (IOException failure) {
             throw explain(failure, file.path());
         }
@@ -177,7 +177,7 @@ final class HubClient {
     }
 
     private Page page(URI source) throws IOException {
-        var retries = new Retries(LIST_ATTEMPTS, sleeper, listener);
+        var retries = new RetryPolicy(LIST_ATTEMPTS, sleeper, listener);
         try {
             while (true) {
                 try (WebResponse response = web.get(source, Map.of(), settings.listTimeout())) {

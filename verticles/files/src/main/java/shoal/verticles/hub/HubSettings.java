@@ -18,7 +18,7 @@ import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.config.Variable;
-import shoal.verticles.web.Tokens;
+import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.WebClient;
 
 /** The environment names of {@code huggingface_hub}, with its defaults and precedence. An empty value counts as unset. */
@@ -37,8 +37,8 @@ final class HubSettings {
         return text.isEmpty() ? "https://huggingface.co" : text.replaceFirst("/+$", "");
     }
 
-    ModelLibraries libraries() {
-        return new ModelLibraries(variables);
+    ExternalModelScanner libraries() {
+        return new ExternalModelScanner(variables);
     }
 
     Path hubCache() {
@@ -91,14 +91,14 @@ final class HubSettings {
             token = TextFile.read(file).strip();
             source = file.toString();
         }
-        return Tokens.parse(token, source);
+        return BearerTokens.parse(token, source);
     }
 
     WebClient newClient() throws IOException {
         try {
             URI origin = new URI(endpoint());
             if (WebClient.isHttp(origin)) {
-                return new WebClient(variables, Tokens.NONE.with(origin, token()));
+                return new WebClient(variables, BearerTokens.NONE.with(origin, token()));
             }
         } catch (URISyntaxException malformed) {
             // The message below covers this case too.

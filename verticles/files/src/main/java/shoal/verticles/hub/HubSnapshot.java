@@ -20,7 +20,7 @@ final class HubSnapshot implements ModelSource {
     private final Map<String, HubFile> files = new TreeMap<>();
     private final @Nullable HubClient client;
     private final ResolveListener listener;
-    private final ForeignCopies copies;
+    private final ExternalFileReuse copies;
 
     /** @param client null to use the cache alone; a missing file is then a {@link NoSuchFileException} */
     HubSnapshot(
@@ -29,7 +29,7 @@ final class HubSnapshot implements ModelSource {
             String commit,
             List<HubFile> listed,
             @Nullable HubClient client,
-            ForeignCopies copies,
+            ExternalFileReuse copies,
             ResolveListener listener) {
         this.copies = copies;
         this.address = address;
@@ -81,7 +81,7 @@ final class HubSnapshot implements ModelSource {
     }
 
     @Override
-    public void fetch(List<String> paths, DiskSpace later) throws IOException {
+    public void fetch(List<String> paths, DiskSpaceCheck later) throws IOException {
         var missing = new ArrayList<HubFile>();
         long bytes = 0;
         for (String path : paths) {
@@ -101,7 +101,7 @@ final class HubSnapshot implements ModelSource {
         }
         later.add(root(), bytes).require(label());
         listener.note("downloading " + (missing.size() == 1 ? missing.getFirst().path() : missing.size() + " files")
-                + " of " + label() + " (" + DiskSpace.format(bytes) + ")");
+                + " of " + label() + " (" + DiskSpaceCheck.format(bytes) + ")");
         Files.createDirectories(root());
         for (HubFile file : missing) {
             CacheLock.holding(
@@ -148,14 +148,14 @@ final class HubSnapshot implements ModelSource {
         if (!cache.linkIfCached(commit, file)) { // The lock's last holder may have downloaded it.
             Files.createDirectories(Objects.requireNonNull(cache.partial(file).getParent()));
             listener.writes(cache.partial(file));
-            Path earlier = GgufChoice.isGguf(file.path()) ? copies.earlierVersion(address, file) : null;
+            Path earlier = GgufFileSelector.isGguf(file.path()) ? copies.earlierVersion(address, file) : null;
             if (earlier != null) {
                 hub.reuse(earlier, commit, file, cache.partial(file));
             }
             hub.download(commit, file, cache.partial(file));
             cache.publish(commit, file);
             Path written = root().resolve(file.path()).toRealPath();
-            new OwnDownloads(copies.settings()).mark(written);
+            new DownloadOwnership(copies.settings()).mark(written);
             listener.writes(written);
         }
     }

@@ -4,11 +4,11 @@ import java.io.IOException;
 import java.net.URI;
 import java.util.Map;
 import shoal.codec.base.WebAddress;
-import shoal.verticles.web.Tokens;
+import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.WebClient;
 
 /** The user's access token for URLs on the hub. It is read only when a request goes there. */
-public final class HubToken implements Tokens {
+public final class HubToken implements BearerTokens {
     private final HubSettings settings;
 
     public HubToken(Map<String, String> variables) {

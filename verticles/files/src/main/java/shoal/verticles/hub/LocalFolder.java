@@ -29,7 +29,7 @@ record LocalFolder(
                 folder,
                 folder.toString(),
                 name,
-                "folder--" + name + "--" + Conversions.shortHash(real.toString()),
+                "folder--" + name + "--" + ConversionCache.shortHash(real.toString()),
                 true,
                 list(folder, 1));
     }
@@ -79,7 +79,7 @@ record LocalFolder(
     }
 
     @Override
-    public void fetch(List<String> wanted, DiskSpace later) throws IOException {
+    public void fetch(List<String> wanted, DiskSpaceCheck later) throws IOException {
         later.require(label);
     }
 }

@@ -26,7 +26,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 
 /**
  * Turns what a user gives as a model into a GGUF file on this machine. A path that exists, and then another program's model,
@@ -38,7 +38,7 @@ public final class ModelResolver {
 
     private final HubSettings settings;
     private final ResolveListener listener;
-    private final Retries.Sleeper sleeper;
+    private final RetryPolicy.Sleeper sleeper;
 
     /** Where a relative path begins; null if such a name means no path. */
     private final @Nullable Path workingDirectory;
@@ -65,12 +65,12 @@ public final class ModelResolver {
         this(new HubSettings(environment.variables()), listener, Thread::sleep, environment.workingDirectory());
     }
 
-    ModelResolver(Map<String, String> variables, ResolveListener listener, Retries.Sleeper sleeper) {
+    ModelResolver(Map<String, String> variables, ResolveListener listener, RetryPolicy.Sleeper sleeper) {
         this(new HubSettings(variables), listener, sleeper, Path.of(""));
     }
 
     private ModelResolver(
-            HubSettings settings, ResolveListener listener, Retries.Sleeper sleeper, @Nullable Path workingDirectory) {
+            HubSettings settings, ResolveListener listener, RetryPolicy.Sleeper sleeper, @Nullable Path workingDirectory) {
         this.settings = settings;
         this.listener = listener;
         this.sleeper = sleeper;
@@ -85,7 +85,7 @@ public final class ModelResolver {
     /** Whether the name is a short name or an address on the hub. */
     public boolean isOnHub(String name) {
         try {
-            return HubAddress.parse(Catalogue.expand(name), settings.endpoint()) != null;
+            return HubAddress.parse(ModelCatalogue.expand(name), settings.endpoint()) != null;
         } catch (MalformedException noModelThere) {
             return false;
         }
@@ -104,9 +104,9 @@ public final class ModelResolver {
      */
     public Path resolve(String name) throws IOException {
         Path local = existing(name);
-        LibraryModel listed = local == null ? listed(name) : null;
+        ExternalModel listed = local == null ? listed(name) : null;
         if (listed != null) {
-            return GgufChoice.isGguf(listed.path().toString()) ? listed.path() : named(listed);
+            return GgufFileSelector.isGguf(listed.path().toString()) ? listed.path() : named(listed);
         }
         Path file = local != null && isGgufFile(local)
                 ? local
@@ -136,7 +136,7 @@ public final class ModelResolver {
 
     /** What Ollama's manifest adds to the file that {@link #resolve} gives for a name. The listener is told what cannot be used. */
     public ModelPreset preset(String name) throws IOException {
-        LibraryModel listed = existing(name) == null ? listed(name) : null;
+        ExternalModel listed = existing(name) == null ? listed(name) : null;
         OllamaManifest manifest = listed != null && listed.program().equals(OllamaLibrary.PROGRAM)
                 ? settings.libraries().manifest(name.strip())
                 : null;
@@ -179,13 +179,13 @@ public final class ModelResolver {
      */
     public List<Path> projectors(String name, Path model) throws IOException {
         Path local = existing(name);
-        LibraryModel listed = local == null ? listed(name) : null;
+        ExternalModel listed = local == null ? listed(name) : null;
         if (listed != null && listed.projector() != null) {
             return List.of(listed.projector());
         }
         boolean mayBeOnHub = local == null && !isTaggedFolder(name) && (listed == null || name.startsWith("hf.co/"));
         List<Path> beside = projectorsBeside(model);
-        if (!beside.isEmpty() || !mayBeOnHub || HubAddress.parse(Catalogue.expand(name), settings.endpoint()) == null) {
+        if (!beside.isEmpty() || !mayBeOnHub || HubAddress.parse(ModelCatalogue.expand(name), settings.endpoint()) == null) {
             return beside;
         }
         return locate(name, (source, _, _) -> {
@@ -205,9 +205,9 @@ public final class ModelResolver {
         }
         return locate(name, (source, path, tag) -> {
             SourceFolder folder = SourceFolder.at(source, path);
-            List<String> ofTrainer = GgufChoice.isGguf(path) ? List.of() : AdapterConverter.filesAmong(folder.paths());
+            List<String> ofTrainer = GgufFileSelector.isGguf(path) ? List.of() : AdapterConverter.filesAmong(folder.paths());
             if (!ofTrainer.isEmpty()) {
-                folder.fetch(ofTrainer, new DiskSpace());
+                folder.fetch(ofTrainer, new DiskSpaceCheck());
                 return folder.location();
             }
             if (choose(source, path, tag) instanceof Choice.Published(SourceFolder where, String chosen)) {
@@ -225,7 +225,7 @@ public final class ModelResolver {
     public @Nullable DraftFile draftFile(String model) throws IOException {
         Path local = existing(model);
         HubAddress address =
-                local == null && isOnHub(model) ? HubAddress.parse(Catalogue.expand(model), settings.endpoint()) : null;
+                local == null && isOnHub(model) ? HubAddress.parse(ModelCatalogue.expand(model), settings.endpoint()) : null;
         if (local == null && address == null) {
             return null;
         }
@@ -254,14 +254,14 @@ public final class ModelResolver {
     /** Those in a model's folder, or in the one above a folder that is named after a quantisation. */
     public static List<Path> projectorsBeside(Path model) {
         Path own = Objects.requireNonNull(model.toAbsolutePath().getParent());
-        boolean alone = new GgufChoice(LibraryFolders.names(own)).matching("").size() <= 1;
+        boolean alone = new GgufFileSelector(ExternalModelFolders.names(own)).matching("").size() <= 1;
         return Stream.concat(
                         Stream.of(own),
                         Stream.ofNullable(
-                                GgufChoice.isQuantisation(String.valueOf(own.getFileName())) ? own.getParent() : null))
+                                GgufFileSelector.isQuantisation(String.valueOf(own.getFileName())) ? own.getParent() : null))
                 .flatMap(folder ->
                         ProjectorNames.candidates(
-                                        String.valueOf(model.getFileName()), LibraryFolders.names(folder), alone)
+                                        String.valueOf(model.getFileName()), ExternalModelFolders.names(folder), alone)
                                 .stream()
                                 .map(folder::resolve))
                 .toList();
@@ -275,17 +275,17 @@ public final class ModelResolver {
     /**
      * Another program's model of this name, unless the name means a folder here or the hub is to be asked for updates.
      */
-    private @Nullable LibraryModel listed(String name) throws IOException {
+    private @Nullable ExternalModel listed(String name) throws IOException {
         return isTaggedFolder(name) || (settings.refresh() && name.startsWith("hf.co/"))
                 ? null
                 : settings.libraries().find(name.strip());
     }
 
     /** A swarm calls a model by its file's name, which for a blob would be a hash. */
-    private Path named(LibraryModel blob) {
+    private Path named(ExternalModel blob) {
         String name =
-                GgufChoice.fileName(blob.name()).replaceFirst(":latest$", "").replace(':', '-') + ".gguf";
-        return new ForeignCopies(settings, listener).named(new TreeMap<>(Map.of(name, blob.path())));
+                GgufFileSelector.fileName(blob.name()).replaceFirst(":latest$", "").replace(':', '-') + ".gguf";
+        return new ExternalFileReuse(settings, listener).named(new TreeMap<>(Map.of(name, blob.path())));
     }
 
     private <T> T locate(String name, ModelSource.Use<T> use) throws IOException {
@@ -304,14 +304,14 @@ public final class ModelResolver {
                     && settings.libraries().manifest(name.strip()) instanceof OllamaManifest ofOllama) {
                 ofOllama.requireRunnable();
             }
-            HubAddress address = HubAddress.parse(Catalogue.expand(name), settings.endpoint());
+            HubAddress address = HubAddress.parse(ModelCatalogue.expand(name), settings.endpoint());
             if (address == null) {
                 throw new IOException(
                         name + " does not exist; check the path, or name a published model as hf.co/OWNER/REPO."
-                                + Catalogue.suggestion(name)
+                                + ModelCatalogue.suggestion(name)
                                 + " 'shoal search' shows the short names, and 'shoal ls --all' shows the models on this machine");
             }
-            return new HubLookup(settings, address, listener, sleeper).run(use);
+            return new HubRevisionResolver(settings, address, listener, sleeper).run(use);
         }
         if (Files.isDirectory(local)) {
             return use.of(LocalFolder.of(local), "", tag);
@@ -324,13 +324,13 @@ public final class ModelResolver {
                 LocalFolder.of(Objects.requireNonNull(local.toAbsolutePath().getParent())), "", tag);
     }
 
-    private Conversions conversions() {
-        return new Conversions(settings, listener);
+    private ConversionCache conversions() {
+        return new ConversionCache(settings, listener);
     }
 
     private static Choice choose(ModelSource source, String path, String tag) throws IOException {
         SourceFolder folder = SourceFolder.at(source, path);
-        if (GgufChoice.isGguf(path) && source.paths().contains(path)) {
+        if (GgufFileSelector.isGguf(path) && source.paths().contains(path)) {
             if (!tag.isEmpty()) {
                 throw new MalformedException("the address names both " + path + " and :" + tag + ". Give one of them.");
             }
@@ -339,7 +339,7 @@ public final class ModelResolver {
         if (ProjectorNames.isProjector(tag) && folder.paths().contains(tag)) {
             return new Choice.Published(folder, tag);
         }
-        var choice = new GgufChoice(folder.paths());
+        var choice = new GgufFileSelector(folder.paths());
         List<String> found = choice.matching(tag);
         if (choice.isEmpty() || (folder.isCheckpoint() && (tag.isEmpty() || found.isEmpty()))) {
             return new Choice.Converted(folder, conversionType(source, tag));
@@ -353,7 +353,7 @@ public final class ModelResolver {
                     + (source.isMutable()
                             ? " is a directory; name a GGUF file in it: "
                             : " has several such models. Name one behind a colon: ")
-                    + GgufChoice.listed(found, UnaryOperator.identity()) + ".");
+                    + GgufFileSelector.listed(found, UnaryOperator.identity()) + ".");
         }
         return new Choice.Published(folder, found.getFirst());
     }
@@ -365,13 +365,13 @@ public final class ModelResolver {
         if (copy != null) {
             return copy;
         }
-        folder.fetch(parts, new DiskSpace());
+        folder.fetch(parts, new DiskSpaceCheck());
         return folder.location().resolve(parts.getFirst());
     }
 
     private static @Nullable FileType conversionType(ModelSource source, String tag) {
         try {
-            return tag.isEmpty() ? null : FileType.of(GgufChoice.normalised(tag), ModelConverter.types());
+            return tag.isEmpty() ? null : FileType.of(GgufFileSelector.normalised(tag), ModelConverter.types());
         } catch (IllegalArgumentException unknown) {
             throw new MalformedException(
                     source.label() + " has no quantisation '" + tag + "'. Safetensors can be converted to "
@@ -395,9 +395,9 @@ public final class ModelResolver {
             Path path = paths.apply(name);
             path.getFileSystem().provider().checkAccess(path);
             boolean isNamesake = Files.isDirectory(path)
-                    && Catalogue.find(name) != null
+                    && ModelCatalogue.find(name) != null
                     && !hasWeights(path)
-                    && LibraryFolders.names(path).stream().map(path::resolve).noneMatch(ModelResolver::hasWeights);
+                    && ExternalModelFolders.names(path).stream().map(path::resolve).noneMatch(ModelResolver::hasWeights);
             return name.isEmpty() || isNamesake ? null : path;
         } catch (AccessDeniedException forbidden) {
             throw forbidden;
@@ -407,7 +407,7 @@ public final class ModelResolver {
     }
 
     private static boolean hasWeights(Path folder) {
-        return LibraryFolders.names(folder).stream().anyMatch(file -> file.matches("(?i).*\\.(gguf|safetensors)"));
+        return ExternalModelFolders.names(folder).stream().anyMatch(file -> file.matches("(?i).*\\.(gguf|safetensors)"));
     }
 
     private static boolean isGgufFile(Path local) {

@@ -41,7 +41,7 @@ interface ModelSource {
      *
      * @param later disk space that the caller needs next; it is checked together with the downloads, before they start
      */
-    void fetch(List<String> paths, DiskSpace later) throws IOException;
+    void fetch(List<String> paths, DiskSpaceCheck later) throws IOException;
 
     /** The first of a model's parts, if they would have to be downloaded and another program has them all; else null. */
     default @Nullable Path elsewhere(List<String> parts) throws IOException {

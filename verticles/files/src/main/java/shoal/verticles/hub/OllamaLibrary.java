@@ -9,10 +9,10 @@ record OllamaLibrary(Path root) {
 
     List<OllamaManifest> manifests() {
         Path manifests = root.resolve("manifests");
-        return LibraryFolders.filesBelow(manifests).stream()
+        return ExternalModelFolders.filesBelow(manifests).stream()
                 .map(path -> new OllamaManifest(
                         shortName(path.replaceFirst("/([^/]*)$", ":$1")),
-                        LibraryFolders.json(manifests.resolve(path)),
+                        ExternalModelFolders.json(manifests.resolve(path)),
                         root.resolve("blobs")))
                 .toList();
     }

@@ -29,11 +29,11 @@ record OllamaManifest(String name, JsonNode json, Path blobs) {
     private static final List<String> KNOWN = List.of("model", "projector", "system", "params", "messages", "license");
 
     /** Null if it cannot be run, for the reason that {@link #requireRunnable} gives. */
-    @Nullable LibraryModel model() {
+    @Nullable ExternalModel model() {
         Path weights = blob("model");
         return weights == null || layer("adapter") != null
                 ? null
-                : new LibraryModel(name, OllamaLibrary.PROGRAM, List.of(weights), blob("projector"));
+                : new ExternalModel(name, OllamaLibrary.PROGRAM, List.of(weights), blob("projector"));
     }
 
     void requireRunnable() {

@@ -13,19 +13,19 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 
 /** A GGUF file on the hub, or a split set as the file that joining it would give, read without being stored. All methods block. */
 public final class RemoteModel implements AutoCloseable {
-    private final List<RemotePart> parts = new ArrayList<>();
+    private final List<RemoteModelFile> parts = new ArrayList<>();
     private final FileLayout layout;
 
     /** @throws IOException also for a file that is not on this user's hub, since another member may have named it */
     public RemoteModel(
             Map<String, String> variables,
             List<ModelFiles.Origin> origins,
-            Retries.Listener listener,
-            Retries.Sleeper sleeper)
+            RetryPolicy.Listener listener,
+            RetryPolicy.Sleeper sleeper)
             throws IOException {
         var settings = new HubSettings(variables);
         if (settings.offlineVariable() instanceof String variable) {
@@ -33,13 +33,13 @@ public final class RemoteModel implements AutoCloseable {
         }
         var headers = new ArrayList<Gguf>();
         for (ModelFiles.Origin origin : origins) {
-            if (!new OwnDownloads(settings).isOnHub(origin.address())) {
+            if (!new DownloadOwnership(settings).isOnHub(origin.address())) {
                 throw new IOException(WebAddress.shown(origin.address())
                         + " is not on this machine's hub. Give all members the same HF_ENDPOINT.");
             }
-            parts.add(new RemotePart(settings, origin, listener, sleeper));
+            parts.add(new RemoteModelFile(settings, origin, listener, sleeper));
             if (origins.size() > 1) {
-                try (var part = new RemotePart(settings, origin, listener, sleeper)) {
+                try (var part = new RemoteModelFile(settings, origin, listener, sleeper)) {
                     headers.add(ModelPreview.readHeader(
                             WebAddress.shown(origin.address()), origin.size(), (first, count) -> {
                                 var bytes = new byte[count];
@@ -61,12 +61,12 @@ public final class RemoteModel implements AutoCloseable {
 
     /** Hashes all that is read from now on, and what lies between, for {@link #requireListedHashes}. */
     public void beginHashing() {
-        parts.forEach(RemotePart::beginHashing);
+        parts.forEach(RemoteModelFile::beginHashing);
     }
 
     /** From now on, reads skip what lies between them. */
     public void endHashing() {
-        parts.forEach(RemotePart::endHashing);
+        parts.forEach(RemoteModelFile::endHashing);
     }
 
     /** How far the hashing has got, for {@link #resumeHashing} in another process. */
@@ -100,13 +100,13 @@ public final class RemoteModel implements AutoCloseable {
 
     /** @throws PermanentFailureException if a hash differs */
     public void requireListedHashes() throws IOException {
-        for (RemotePart part : parts) {
+        for (RemoteModelFile part : parts) {
             part.requireListedHash();
         }
     }
 
     @Override
     public void close() {
-        parts.forEach(RemotePart::close);
+        parts.forEach(RemoteModelFile::close);
     }
 }

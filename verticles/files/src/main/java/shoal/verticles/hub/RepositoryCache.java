@@ -89,7 +89,7 @@ final class RepositoryCache {
 
     /** The entry of a commit's list whose bytes lie at this real path, or null. */
     @Nullable Listed listing(Path realPath) throws IOException {
-        for (String commit : LibraryFolders.names(root.resolve("snapshots"))) {
+        for (String commit : ExternalModelFolders.names(root.resolve("snapshots"))) {
             for (HubFile file : Objects.requireNonNullElse(files(commit), List.<HubFile>of())) {
                 Path link = snapshot(commit).resolve(file.path());
                 if (Files.exists(link) && link.toRealPath().equals(realPath)) {
@@ -105,7 +105,7 @@ final class RepositoryCache {
         if (Files.isDirectory(root) && !Files.isWritable(root)) {
             return;
         }
-        DiskSpace.writableAncestor(root);
+        DiskSpaceCheck.writableAncestor(root);
         ObjectNode tree = JsonMapper.shared().createObjectNode().put("format_version", TREE_FORMAT);
         ObjectNode entries = tree.putObject("files");
         for (HubFile file : files) {
@@ -144,7 +144,7 @@ final class RepositoryCache {
             temporary = blob(file);
         }
         Files.move(temporary, link, StandardCopyOption.ATOMIC_MOVE);
-        OwnDownloads.markLink(Objects.requireNonNull(root.getParent()), link);
+        DownloadOwnership.markLink(Objects.requireNonNull(root.getParent()), link);
         return true;
     }
 

@@ -3,10 +3,10 @@ package shoal.verticles.hub;
 import java.io.IOException;
 import java.nio.file.Path;
 import shoal.verticles.progress.Progress;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 
 /** Hears of downloads and conversions. A model that is ready on disk causes no call. */
-public interface ResolveListener extends Retries.Listener {
+public interface ResolveListener extends RetryPolicy.Listener {
     ResolveListener SILENT = new ResolveListener() {
         @Override
         public void note(String line) {}

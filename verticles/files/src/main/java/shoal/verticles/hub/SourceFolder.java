@@ -23,7 +23,7 @@ record SourceFolder(ModelSource source, String prefix) {
         }
         var folder = new SourceFolder(source, path + "/");
         if (folder.paths().isEmpty()) {
-            var there = new GgufChoice(source.paths());
+            var there = new GgufFileSelector(source.paths());
             throw new MalformedException(source.label() + " has no file or folder '" + path + "'. "
                     + (there.isEmpty()
                             ? "Check the address."
@@ -57,7 +57,7 @@ record SourceFolder(ModelSource source, String prefix) {
     }
 
     /** Downloads these files. It refuses before any download if one of them does not exist. */
-    void fetch(List<String> wanted, DiskSpace later) throws IOException {
+    void fetch(List<String> wanted, DiskSpaceCheck later) throws IOException {
         source.fetch(inSource(wanted), later);
     }
 
@@ -86,12 +86,12 @@ record SourceFolder(ModelSource source, String prefix) {
         for (String name : weights) {
             bytes += source.size(prefix + name);
         }
-        fetch(weights, new DiskSpace().add(output, ModelConverter.estimateBytes(bytes, type) - begunBytes));
+        fetch(weights, new DiskSpaceCheck().add(output, ModelConverter.estimateBytes(bytes, type) - begunBytes));
     }
 
     /** Downloads the small files, which name the safetensors that are needed. */
     List<String> weightFiles() throws IOException {
-        fetch(descriptionFiles(ModelConverter.VERSION), new DiskSpace());
+        fetch(descriptionFiles(ModelConverter.VERSION), new DiskSpaceCheck());
         try {
             return ModelConverter.weightFiles(location(), names());
         } catch (MalformedException refusal) {

@@ -34,11 +34,11 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
-import shoal.verticles.hub.ModelLibraries;
-import shoal.verticles.parts.PartCheck;
-import shoal.verticles.parts.PartNeeds;
+import shoal.verticles.hub.ExternalModelScanner;
+import shoal.verticles.parts.PartialFileVerifier;
+import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.LookIn;
+import shoal.verticles.store.LocalFileFinder;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.WebClient;
@@ -55,13 +55,13 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final CommandBus bus;
     private final List<Endpoint> origins;
     /** The running downloads, by the requested hash and, once known, by info-hash and pieces root. */
-    private final Map<Hash256, Fetch> running = new HashMap<>();
+    private final Map<Hash256, FileDownload> running = new HashMap<>();
 
     /** The requests that have no answer yet. Two that are equal are still two. */
     private final Map<Local.FetchFile, Promise<Local.FileFetched>> requests = new IdentityHashMap<>();
 
-    private final Fetch.Settings settings;
-    private final SwarmWork work;
+    private final FileDownload.Settings settings;
+    private final TransferPriorityGossip work;
     private boolean answering;
     private List<TorrentLink> links = List.of();
     private Map<Hash256, URI> webSeeds = Map.of();
@@ -93,7 +93,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
             Profile profile,
             List<Endpoint> origins,
             WebClient web) {
-        this(endpoint, store, bus, profile, origins, web, ModelLibraries.allowedBy(environment, profile));
+        this(endpoint, store, bus, profile, origins, web, ExternalModelScanner.allowedBy(environment, profile));
     }
 
     /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */
@@ -109,12 +109,12 @@ public final class PieceFetcherVerticle extends VerticleBase {
         this.store = store;
         this.bus = bus;
         this.origins = List.copyOf(origins);
-        work = new SwarmWork(endpoint, underWay -> {
+        work = new TransferPriorityGossip(endpoint, underWay -> {
             List.copyOf(running.values()).forEach(fetch -> fetch.beside(underWay));
             bus.tell(BusAddresses.UNDER_WAY, underWay);
         });
         Profile.Download budget = profile.download();
-        settings = new Fetch.Settings(
+        settings = new FileDownload.Settings(
                 profile.torrent().stallSeconds(),
                 profile.store().lookInPaths(),
                 otherFiles,
@@ -143,7 +143,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
             tellWork();
         });
         bus.listen(BusAddresses.FILE_DESCRIBED, news -> {
-            Fetch fetch = running.get(news.hash());
+            FileDownload fetch = running.get(news.hash());
             if (fetch != null) {
                 fetch.described(news.file());
             }
@@ -151,19 +151,19 @@ public final class PieceFetcherVerticle extends VerticleBase {
         // A file can reach the store in another way, as when it was still being hashed at the time of the request.
         bus.listen(BusAddresses.FILE_SEEDED, file -> {
             for (Hash256 hash : List.of(file.piecesRoot(), file.infoHash())) {
-                if (running.get(hash) instanceof Fetch fetch) {
+                if (running.get(hash) instanceof FileDownload fetch) {
                     fetch.seededHere();
                 }
             }
         });
         bus.listen(BusAddresses.WEB_SEEDS, all -> webSeeds = all);
         bus.listen(BusAddresses.FETCH_CANCEL, root -> {
-            if (running.get(root) instanceof Fetch fetch) {
+            if (running.get(root) instanceof FileDownload fetch) {
                 fetch.fail("the model was removed");
             }
         });
         bus.listen(BusAddresses.FETCH_FIRST, wish -> {
-            Fetch fetch = running.get(wish.piecesRoot());
+            FileDownload fetch = running.get(wish.piecesRoot());
             if (fetch != null) {
                 fetch.first(wish.firstPiece(), wish.pieceCount());
             }
@@ -182,7 +182,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         if (answering) {
             own.add(Urgency.NOW);
         }
-        running.values().stream().filter(Fetch::isMoving).forEach(fetch -> own.add(fetch.urgency()));
+        running.values().stream().filter(FileDownload::isMoving).forEach(fetch -> own.add(fetch.urgency()));
         work.does(own);
     }
 
@@ -204,7 +204,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         if (answer == null) {
             return;
         }
-        if (running.get(wanted.hash()) instanceof Fetch fetch && fetch.part().equals(wanted.part())) {
+        if (running.get(wanted.hash()) instanceof FileDownload fetch && fetch.part().equals(wanted.part())) {
             fetch.lostRequest();
         }
         answer.fail(withdrawn(wanted));
@@ -215,7 +215,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     }
 
     private Future<Local.FileFetched> fetch(Local.FetchFile wanted) {
-        Fetch other = running.get(wanted.hash());
+        FileDownload other = running.get(wanted.hash());
         if (other == null || other.part().equals(wanted.part())) {
             return inTurn(wanted);
         }
@@ -229,7 +229,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         if (!requests.containsKey(wanted)) {
             return Future.failedFuture(withdrawn(wanted));
         }
-        Fetch other = running.get(wanted.hash());
+        FileDownload other = running.get(wanted.hash());
         if (other != null && other.part().equals(wanted.part())) {
             other.share(wanted);
             return outcome(other, wanted);
@@ -238,7 +238,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
             other.giveWayTo(wanted);
             return other.result().transform(_ -> inTurn(wanted));
         }
-        var fetch = new Fetch(vertx, endpoint, store, bus, wanted, settings, this::claim, this::tellWork);
+        var fetch = new FileDownload(vertx, endpoint, store, bus, wanted, settings, this::claim, this::tellWork);
         links.forEach(fetch::addSourcesOf);
         fetch.beside(work.all());
         running.put(wanted.hash(), fetch);
@@ -258,9 +258,9 @@ public final class PieceFetcherVerticle extends VerticleBase {
         return outcome(fetch, wanted);
     }
 
-    private Future<Local.FileFetched> outcome(Fetch fetch, Local.FetchFile wanted) {
+    private Future<Local.FileFetched> outcome(FileDownload fetch, Local.FetchFile wanted) {
         return fetch.result()
-                .recover(failure -> failure instanceof Fetch.GaveWay later
+                .recover(failure -> failure instanceof FileDownload.GaveWay later
                         ? vertx.timer(later.pauseMillis).compose(_ -> inTurn(wanted))
                         : Future.failedFuture(failure));
     }
@@ -275,8 +275,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
                         .isEmpty()) {
             return Optional.empty();
         }
-        StoredFile file = PartCheck.beforeUse(store, wanted.hash(), wanted.part());
-        PartNeeds.Need need = PartNeeds.of(file, wanted.part());
+        StoredFile file = PartialFileVerifier.beforeUse(store, wanted.hash(), wanted.part());
+        RequiredPieces.Need need = RequiredPieces.of(file, wanted.part());
         long size = need.pieces().sizeIn(file.metainfo().pieces());
         return need.isLast() && file.verified().containsAll(need.pieces())
                 ? Optional.of(
@@ -291,7 +291,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         List<ByteRange> ranges = wanted.part() instanceof Local.Part.Ranges(List<ByteRange> some) ? some : List.of();
         if ((wanted.part() instanceof Local.Part.Header || !ranges.isEmpty())
                 && store.find(wanted.hash()).filter(StoredFile::isWhole).isEmpty()) {
-            new LookIn(store, settings.lookIn()).takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);
+            new LocalFileFinder(store, settings.lookIn()).takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);
         }
         Optional<StoredFile> found =
                 store.find(wanted.hash()).or(() -> store.find(new InfoHash(wanted.hash()), wanted.name()));
@@ -309,7 +309,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         Hash256 root = found.get().piecesRoot();
         try {
             if (store.adopt(path).piecesRoot().equals(root)) {
-                return Optional.of(PartCheck.beforeUse(store, root, wanted.part())
+                return Optional.of(PartialFileVerifier.beforeUse(store, root, wanted.part())
                         .named(found.get().metainfo()));
             }
             LOG.warn("{} is not any more what it was; it is fetched again", path);
@@ -321,8 +321,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
     }
 
     /** Registers a download under its file's hashes. Returns the download that already has that file, or null. */
-    private @Nullable Fetch claim(Metainfo metainfo, Fetch fetch) {
-        Fetch other = running.putIfAbsent(metainfo.piecesRoot(), fetch);
+    private @Nullable FileDownload claim(Metainfo metainfo, FileDownload fetch) {
+        FileDownload other = running.putIfAbsent(metainfo.piecesRoot(), fetch);
         if (other != null && other != fetch) {
             return other;
         }

@@ -55,11 +55,11 @@ final class PieceTransfer {
 
     /** Callbacks to the transfer's owner. */
     interface Listener {
-        void firstRequest(Source source);
+        void firstRequest(DownloadSource source);
 
-        void data(Source source);
+        void data(DownloadSource source);
 
-        void drop(Source source, String why);
+        void drop(DownloadSource source, String why);
 
         void needsPeers();
 
@@ -80,7 +80,7 @@ final class PieceTransfer {
     private final Pieces shape;
     private final Download.Settings settings;
     private final RateLimit limit;
-    private final Map<PeerKey, Source> joined = new HashMap<>();
+    private final Map<PeerKey, DownloadSource> joined = new HashMap<>();
     private final ArrayDeque<Whole> whole = new ArrayDeque<>();
     /** The prioritised ranges, newest last, kept for a download that starts later. */
     private final ArrayDeque<Input.Prioritise> first = new ArrayDeque<>();
@@ -88,7 +88,7 @@ final class PieceTransfer {
     private int writers;
 
     /** A piece whose bytes are all here, and not yet hashed. */
-    private record Whole(PeerKey peer, Source source, int piece, Source.Piece data) {}
+    private record Whole(PeerKey peer, DownloadSource source, int piece, DownloadSource.Piece data) {}
 
     /** Each source's pieces, kept for a download that starts later. */
     private final Map<PeerKey, BitSet> holdings = new HashMap<>();
@@ -207,7 +207,7 @@ final class PieceTransfer {
     // ------------------------------------------------------------------------------------------------ what peers say
 
     /** A source has said what it has. */
-    void join(Source source, Frame.Holding holding) {
+    void join(DownloadSource source, Frame.Holding holding) {
         if (!isOurs(holding.piecesRoot())) {
             return;
         }
@@ -226,7 +226,7 @@ final class PieceTransfer {
                         : Bitfield.parse(Frame.copy(holding.bitfield()), shape.count()));
     }
 
-    void join(Source source, Bitfield has) {
+    void join(DownloadSource source, Bitfield has) {
         PeerKey key = Objects.requireNonNull(source.key);
         source.joined = true;
         source.failures = 0;
@@ -237,7 +237,7 @@ final class PieceTransfer {
         feed(new Input.PeerJoined(key, source.sourceClass(), has));
     }
 
-    void left(Source source, boolean wasJoined) {
+    void left(DownloadSource source, boolean wasJoined) {
         PeerKey key = source.key;
         if (key != null) {
             if (joined.remove(key, source)) {
@@ -249,13 +249,13 @@ final class PieceTransfer {
         }
     }
 
-    void has(Source source, Frame.Have have) {
+    void has(DownloadSource source, Frame.Have have) {
         if (source.joined && isOurs(have.piecesRoot()) && !source.cutsOtherwise) {
             has(source, have.firstPiece(), have.pieceCount());
         }
     }
 
-    void has(Source source, int firstPiece, int pieceCount) {
+    void has(DownloadSource source, int firstPiece, int pieceCount) {
         BitSet holding = holdings.get(Objects.requireNonNull(source.key));
         if (holding != null && firstPiece <= shape.count() - pieceCount) {
             holding.set(firstPiece, firstPiece + pieceCount);
@@ -263,14 +263,14 @@ final class PieceTransfer {
         feed(new Input.PeerHas(Objects.requireNonNull(source.key), firstPiece, pieceCount));
     }
 
-    void placed(Source source, Frame.Placed placed) {
+    void placed(DownloadSource source, Frame.Placed placed) {
         if (source.joined && isOurs(placed.piecesRoot()) && !source.cutsOtherwise) {
             feed(new Input.PeerPlaced(Objects.requireNonNull(source.key), placed.firstPiece(), placed.pieceCount()));
         }
     }
 
     /** @throws MalformedException if these are no whole blocks of the file */
-    void arrived(Source source, Frame.PieceData data, @Nullable PooledBuffer lease) {
+    void arrived(DownloadSource source, Frame.PieceData data, @Nullable PooledBuffer lease) {
         if (!source.joined || !isOurs(data.piecesRoot())) {
             return;
         }
@@ -285,7 +285,7 @@ final class PieceTransfer {
         feed(new Input.BlocksArrived(Objects.requireNonNull(source.key), data.firstBlock(), count));
     }
 
-    void refused(Source source, Frame.PieceRefused refusal) {
+    void refused(DownloadSource source, Frame.PieceRefused refusal) {
         if (!source.joined || !isOurs(refusal.piecesRoot())) {
             return;
         }
@@ -310,7 +310,7 @@ final class PieceTransfer {
         Hash256 root = metainfo.piecesRoot();
         switch (effect) {
             case Effect.Request(PeerKey peer, long firstBlock, int blockCount) -> {
-                Source source = joined.get(peer);
+                DownloadSource source = joined.get(peer);
                 if (source != null) {
                     source.expect(shape, firstBlock, blockCount);
                     listener.firstRequest(source);
@@ -318,7 +318,7 @@ final class PieceTransfer {
                 }
             }
             case Effect.CancelRequest(PeerKey peer, long firstBlock, int blockCount) -> {
-                Source source = joined.get(peer);
+                DownloadSource source = joined.get(peer);
                 if (source != null) {
                     source.forget(shape, firstBlock, blockCount);
                     source.send(new Frame.CancelRequest(root, firstBlock, blockCount));
@@ -328,7 +328,7 @@ final class PieceTransfer {
             case Effect.Announce(int firstPiece, int pieceCount) ->
                 bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(root, firstPiece, pieceCount));
             case Effect.TellSource(PeerKey peer, int firstPiece, int pieceCount) -> {
-                Source source = joined.get(peer);
+                DownloadSource source = joined.get(peer);
                 if (source != null) {
                     if (source.news.isEmpty()) {
                         vertx.setTimer(GATHERING_MILLIS, _ -> tellNews(source));
@@ -358,7 +358,7 @@ final class PieceTransfer {
         }
     }
 
-    private void tellNews(Source source) {
+    private void tellNews(DownloadSource source) {
         if (source.stream != null && !source.news.isEmpty() && !source.cutsOtherwise) {
             source.stream.send(Frame.Have.ofAll(metainfo.piecesRoot(), source.news));
         }
@@ -366,7 +366,7 @@ final class PieceTransfer {
     }
 
     private void verify(PeerKey peer, int piece) {
-        Source source = joined.get(peer);
+        DownloadSource source = joined.get(peer);
         if (source == null) { // The source was just banned, so its bytes are dropped.
             feed(new Input.PieceRefused(peer, piece));
             return;
@@ -441,7 +441,7 @@ final class PieceTransfer {
         counted.set(verified.piece);
     }
 
-    private void ban(@Nullable Source source, Download.BanReason reason, long untilNanos) {
+    private void ban(@Nullable DownloadSource source, Download.BanReason reason, long untilNanos) {
         if (source == null) {
             return;
         }

@@ -21,7 +21,7 @@ import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.WebClient;
 
 /**
- * Adapts a {@link WebServer} to behave like a peer, until its first failure. It has the whole file if the server
+ * Adapts a {@link WebSeedClient} to behave like a peer, until its first failure. It has the whole file if the server
  * supports ranges on a file of that size, and its data is verified like any peer's. Each request runs on a virtual
  * thread, where an interrupt closes the socket. This class is thread-safe.
  */
@@ -43,14 +43,14 @@ final class WebSeed {
         Frame answer() throws IOException;
     }
 
-    private final WebServer server;
+    private final WebSeedClient server;
     private final Supplier<@Nullable Metainfo> known;
     private final Listener listener;
     private final ArrayDeque<Frame.RequestPiece> waiting = new ArrayDeque<>();
     private final Map<Thread, Frame> running = new HashMap<>();
     private boolean closed;
 
-    WebSeed(WebServer server, Supplier<@Nullable Metainfo> known, Listener listener) {
+    WebSeed(WebSeedClient server, Supplier<@Nullable Metainfo> known, Listener listener) {
         this.server = server;
         this.known = known;
         this.listener = listener;

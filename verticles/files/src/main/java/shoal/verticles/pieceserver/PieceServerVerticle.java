@@ -35,7 +35,7 @@ public final class PieceServerVerticle extends VerticleBase {
     private final Profile profile;
     private final Set<Path> directories;
     private final List<Path> files;
-    private volatile @Nullable Uploads uploads;
+    private volatile @Nullable PieceUploader uploads;
     private @Nullable SeedDirectories seeds;
 
     public PieceServerVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile) {
@@ -72,9 +72,9 @@ public final class PieceServerVerticle extends VerticleBase {
         var limits = UploadScheduler.Settings.DEFAULT.withBytesPerSecond(
                 RateLimit.orUnlimited(profile.upload().bytesPerSecond()),
                 RateLimit.orUnlimited(profile.upload().bytesPerSecondPerPeer()));
-        var catalog = new Catalog(vertx, store, bus, profile);
-        var sets = new JoinedSets(vertx, store, catalog);
-        var sending = new Uploads(vertx, sets, catalog, limits);
+        var catalog = new SeededFileIndex(vertx, store, bus, profile);
+        var sets = new SplitGgufSeeder(vertx, store, catalog);
+        var sending = new PieceUploader(vertx, sets, catalog, limits);
         uploads = sending;
         endpoint.onStream(StreamKind.PIECES, stream -> {
             stir();
@@ -112,7 +112,7 @@ public final class PieceServerVerticle extends VerticleBase {
 
     /** Returns the piece bytes sent since the start. Any thread may call this. */
     public long sentBytes() {
-        Uploads sending = uploads;
+        PieceUploader sending = uploads;
         return sending == null ? 0 : sending.sentBytes();
     }
 
@@ -120,7 +120,7 @@ public final class PieceServerVerticle extends VerticleBase {
      * Succeeds as soon as no peer fetches from here, or after the timeout. Any thread may call this after deployment.
      */
     public Future<?> untilAlone(long mostMillis) {
-        Uploads sending = Objects.requireNonNull(uploads);
+        PieceUploader sending = Objects.requireNonNull(uploads);
         Promise<Void> over = Promise.promise();
         vertx.setTimer(mostMillis, _ -> over.tryComplete());
         context.runOnContext(_ -> sending.alone().onSuccess(over::tryComplete));
@@ -143,7 +143,7 @@ public final class PieceServerVerticle extends VerticleBase {
         if (seeds != null) {
             seeds.stop();
         }
-        Uploads sending = uploads;
+        PieceUploader sending = uploads;
         boolean told = sending != null && sending.stop();
         return told ? vertx.timer(LEAVE_MILLIS, TimeUnit.MILLISECONDS) : Future.succeededFuture();
     }

@@ -45,9 +45,9 @@ final class SeedDirectories {
 
     private final Vertx vertx;
     private final ShardStore store;
-    private final Catalog catalog;
-    private final @Nullable JoinedSets sets; // Null where only single files are seeded.
-    private final SeedWatch watch;
+    private final SeededFileIndex catalog;
+    private final @Nullable SplitGgufSeeder sets; // Null where only single files are seeded.
+    private final SeedDirectoryPoller watch;
     private final @Nullable Path tree;
     private final Map<Path, Metainfo> watched = new HashMap<>();
     private final Set<String> complained = ConcurrentHashMap.newKeySet();
@@ -62,8 +62,8 @@ final class SeedDirectories {
     SeedDirectories(
             Vertx vertx,
             ShardStore store,
-            Catalog catalog,
-            @Nullable JoinedSets sets,
+            SeededFileIndex catalog,
+            @Nullable SplitGgufSeeder sets,
             Collection<Path> directories,
             Collection<Path> files,
             @Nullable Path tree) {
@@ -72,7 +72,7 @@ final class SeedDirectories {
         this.store = store;
         this.catalog = catalog;
         this.sets = sets;
-        watch = new SeedWatch(List.copyOf(directories), List.copyOf(files), tree, LOG::info);
+        watch = new SeedDirectoryPoller(List.copyOf(directories), List.copyOf(files), tree, LOG::info);
     }
 
     /** Hashes the current files, and starts the periodic scan. */
@@ -142,7 +142,7 @@ final class SeedDirectories {
                             .toList();
                     orphans.forEach(watch::forget);
                     long begun = System.nanoTime();
-                    SeedWatch.Change change = watch.look();
+                    SeedDirectoryPoller.Change change = watch.look();
                     nextLookNanos = begun + Math.min(REST_FACTOR * (System.nanoTime() - begun), MAX_REST_NANOS);
                     List<Adopted> adopted = adopt(change.settled());
                     return new Looked(change, adopted, orphans, watch.isSettling());
@@ -173,7 +173,7 @@ final class SeedDirectories {
                 });
     }
 
-    private record Looked(SeedWatch.Change change, List<Adopted> adopted, List<Path> orphans, boolean isSettling) {}
+    private record Looked(SeedDirectoryPoller.Change change, List<Adopted> adopted, List<Path> orphans, boolean isSettling) {}
 
     /** On a worker. */
     private List<Adopted> adopt(List<Path> files) {

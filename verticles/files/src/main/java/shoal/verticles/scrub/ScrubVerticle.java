@@ -16,8 +16,8 @@ import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.store.Damage;
-import shoal.verticles.store.Integrity;
+import shoal.verticles.store.CorruptPieces;
+import shoal.verticles.store.PieceVerifier;
 
 /**
  * Hashes the pieces in use on one worker: those that this process has not hashed yet as soon as no answer is in the way, and all of them
@@ -45,7 +45,7 @@ public final class ScrubVerticle extends VerticleBase {
 
     private final Set<Hash256> reported = ConcurrentHashMap.newKeySet();
     private final CommandBus bus;
-    private final Integrity integrity;
+    private final PieceVerifier integrity;
     private final BooleanSupplier idle;
     private Predicate<Duration> quiet = _ -> true;
     private long yieldsUntilNanos;
@@ -56,7 +56,7 @@ public final class ScrubVerticle extends VerticleBase {
     private boolean answering; // Whether any machine computes answers, or fetches what they wait for.
 
     /** @param idle whether nothing computes now; it must not block */
-    public ScrubVerticle(CommandBus bus, Integrity integrity, BooleanSupplier idle, Duration interval) {
+    public ScrubVerticle(CommandBus bus, PieceVerifier integrity, BooleanSupplier idle, Duration interval) {
         this.bus = bus;
         this.integrity = integrity;
         this.idle = idle;
@@ -96,7 +96,7 @@ public final class ScrubVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    private void publish(Damage damage) {
+    private void publish(CorruptPieces damage) {
         Hash256 root = damage.file().piecesRoot();
         boolean isNews = reported.add(root);
         if (isNews) {

@@ -91,7 +91,7 @@ public final class FileHasher {
      * @throws IOException if it is empty, or changes meanwhile
      */
     public Metainfo hash(Path file) throws IOException {
-        return hash(file, Fingerprint.of(file));
+        return hash(file, FileFingerprint.of(file));
     }
 
     /**
@@ -99,12 +99,12 @@ public final class FileHasher {
      *
      * @throws IOException if it changes meanwhile
      */
-    Metainfo hash(Path path, Fingerprint before) throws IOException {
+    Metainfo hash(Path path, FileFingerprint before) throws IOException {
         return hash(path, before, _ -> {});
     }
 
     /** @param progress is called on this thread, and may throw to end the pass */
-    Metainfo hash(Path path, Fingerprint before, Consumer<Progress> progress) throws IOException {
+    Metainfo hash(Path path, FileFingerprint before, Consumer<Progress> progress) throws IOException {
         if (before.size() == 0) {
             throw new IOException(path + " is empty; there is nothing to share.");
         }
@@ -164,7 +164,7 @@ public final class FileHasher {
         return pass.result.join();
     }
 
-    private @Nullable Bookmark bookmark(String subject) {
+    private @Nullable HashCheckpoint bookmark(String subject) {
         if (bookmarks == null) {
             return null;
         }
@@ -174,7 +174,7 @@ public final class FileHasher {
                 boolean _ = file.delete();
             }
         }
-        return new Bookmark(
+        return new HashCheckpoint(
                 bookmarks.resolve(
                         Hash256.sha256(subject.getBytes(StandardCharsets.UTF_8)).toHex()),
                 subject);
@@ -201,7 +201,7 @@ public final class FileHasher {
             Pieces pieces,
             int shareBytes,
             int threads,
-            @Nullable Bookmark bookmark,
+            @Nullable HashCheckpoint bookmark,
             LongConsumer progress)
             throws IOException {
         byte[] known = bookmark == null ? new byte[0] : bookmark.load();
@@ -244,7 +244,7 @@ public final class FileHasher {
         return new MerkleTree.Result(pieces, MerkleTree.rootOfLayer(pieces, layer, hasher), layer);
     }
 
-    private static void mark(@Nullable Bookmark bookmark, byte[] layer, int pieces) {
+    private static void mark(@Nullable HashCheckpoint bookmark, byte[] layer, int pieces) {
         try {
             if (bookmark != null) {
                 bookmark.save(Arrays.copyOf(layer, pieces * Hash256.SIZE_BYTES));

@@ -29,7 +29,7 @@ public final class ModelSplitter {
     private static final String SET_OR_FILE = "(?i)(-\\d{5}-of-\\d{5})?\\.gguf$";
 
     private final FileHasher hasher = new FileHasher(BlockHashers.best());
-    private final LayoutWriter layouts = new LayoutWriter(hasher);
+    private final GgufLayoutWriter layouts = new GgufLayoutWriter(hasher);
 
     /**
      * Writes {@code shard-0.gguf} … and {@code vocabulary.gguf} into a directory; each appears whole or not at all, the vocabulary,

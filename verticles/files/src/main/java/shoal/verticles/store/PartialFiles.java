@@ -20,7 +20,7 @@ import shoal.verticles.disk.BusyFiles;
 
 /**
  * Sparse files of which some pieces are here, each as four files named by the pieces root: {@code data}, {@code map}
- * and {@code log} (see {@link PieceMap}), and {@code meta}, without which the others are useless.
+ * and {@code log} (see {@link PieceResumeData}), and {@code meta}, without which the others are useless.
  */
 final class PartialFiles {
     private final Path directory;
@@ -66,9 +66,9 @@ final class PartialFiles {
         entry.map.prove(entry.pieces(), Bitfield.none(entry.metainfo.pieces().count()));
     }
 
-    private PieceMap mapOf(Metainfo metainfo) throws IOException {
+    private PieceResumeData mapOf(Metainfo metainfo) throws IOException {
         Hash256 root = metainfo.piecesRoot();
-        return new PieceMap(
+        return new PieceResumeData(
                 file(root, "data"),
                 file(root, "map"),
                 file(root, "log"),
@@ -138,9 +138,9 @@ final class PartialFiles {
                 Files.deleteIfExists(file(piecesRoot, "log"));
             }
             var entry = new StoreEntry(metainfo, data, channel);
-            PieceMap map = mapOf(metainfo);
+            PieceResumeData map = mapOf(metainfo);
             entry.map = map;
-            PieceMap.Found found = map.read();
+            PieceResumeData.Found found = map.read();
             entry.verified.or(found.proven().toBitSet());
             ByteBuffer buffer = ByteBuffer.allocateDirect(metainfo.pieces().sizeOf(0));
             for (int piece = found.likely().nextSet(0);

@@ -28,13 +28,13 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.disk.BusyFiles;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.progress.Progress;
 
 /**
  * The files of one process. Complete files lie under {@code shards} and partial ones under {@code partial}.
  * {@code known} caches the hashes of files anywhere, so that an unchanged file needs no hashing at the start.
- * {@link Integrity} checks their pieces when they are used.
+ * {@link PieceVerifier} checks their pieces when they are used.
  *
  * <p>This class is thread-safe. Every method blocks on disk, so never call one from an event loop.
  */
@@ -56,16 +56,16 @@ public final class ShardStore implements AutoCloseable {
     private volatile long reservedBytes;
     private final Path root;
     private final Path shards;
-    private final KnownFiles known;
+    private final FileHashCache known;
     private final PartialFiles partials;
     private final PartialFiles partialLoans;
-    private final CacheSpace caches = new CacheSpace(this);
+    private final KvDiskQuota caches = new KvDiskQuota(this);
     private final FileHasher hasher;
     private final StoreLock lock;
     private boolean closed;
-    private final StoreNotes notes;
-    private final KnownTorrents torrents;
-    private final Integrity integrity;
+    private final StoreSidecarFiles notes;
+    private final TorrentMetadataCache torrents;
+    private final PieceVerifier integrity;
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
     private volatile long quotaBytes;
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
@@ -74,7 +74,7 @@ public final class ShardStore implements AutoCloseable {
      */
     private final Map<InfoHash, Metainfo> names = new HashMap<>();
     /** Further copies of known files. If the copy in use vanishes, these need not be hashed again. */
-    private final Map<Path, KnownFile> copies = new HashMap<>();
+    private final Map<Path, CachedFileHashes> copies = new HashMap<>();
 
     private ShardStore(Path root, Path shards, FileHasher hasher, StoreLock lock) {
         this.root = root;
@@ -82,11 +82,11 @@ public final class ShardStore implements AutoCloseable {
         this.lock = lock;
         this.shards = shards;
         partials = new PartialFiles(root.resolve("partial"), hasher);
-        partialLoans = new PartialFiles(root.resolve(CacheFolder.NAME), hasher);
-        known = new KnownFiles(root.resolve("known"), shards, () -> hasher);
-        notes = new StoreNotes(root);
-        torrents = new KnownTorrents(this, root.resolve("torrents"));
-        integrity = new Integrity(this, hasher, notes);
+        partialLoans = new PartialFiles(root.resolve(KvCacheFolder.NAME), hasher);
+        known = new FileHashCache(root.resolve("known"), shards, () -> hasher);
+        notes = new StoreSidecarFiles(root);
+        torrents = new TorrentMetadataCache(this, root.resolve("torrents"));
+        integrity = new PieceVerifier(this, hasher, notes);
     }
 
     /**
@@ -127,7 +127,7 @@ public final class ShardStore implements AutoCloseable {
         caches.giveWay(0);
     }
 
-    public CacheSpace caches() {
+    public KvDiskQuota caches() {
         return caches;
     }
 
@@ -220,7 +220,7 @@ public final class ShardStore implements AutoCloseable {
     private void makeRoom(Hash256 piecesRoot, long wantedBytes, String name) throws IOException {
         BusyFiles.reclaim();
         List<StoreEntry> own = entries.values().stream().filter(this::isOurs).toList();
-        List<StoreEntry> going = Eviction.choose(own, notes, quotaBytes, piecesRoot, wantedBytes, name);
+        List<StoreEntry> going = StoreEviction.choose(own, notes, quotaBytes, piecesRoot, wantedBytes, name);
         long freed = caches.heldBytes()
                 + going.stream().mapToLong(StoreEntry::heldBytes).sum();
         long promised = own.stream()
@@ -240,11 +240,11 @@ public final class ShardStore implements AutoCloseable {
         return hasher.blocks();
     }
 
-    public KnownTorrents torrents() {
+    public TorrentMetadataCache torrents() {
         return torrents;
     }
 
-    public Integrity integrity() {
+    public PieceVerifier integrity() {
         return integrity;
     }
 
@@ -332,7 +332,7 @@ public final class ShardStore implements AutoCloseable {
 
     private StoredFile adopt(Path directory, Path file, Consumer<Progress> progress) throws IOException {
         Path path = directory.toRealPath().resolve(directory.relativize(file));
-        Fingerprint before = Fingerprint.of(path);
+        FileFingerprint before = FileFingerprint.of(path);
         synchronized (this) {
             for (StoreEntry entry : List.copyOf(entries.values())) {
                 if (entry.map == null && (entry.path.equals(path) || entry.path.equals(file))) {
@@ -342,7 +342,7 @@ public final class ShardStore implements AutoCloseable {
                     forget(entry);
                 }
             }
-            KnownFile copy = copies.remove(path);
+            CachedFileHashes copy = copies.remove(path);
             if (copy != null && before.equals(copy.fingerprint())) {
                 return registerWhole(copy.metainfo(), path, before, false);
             }
@@ -350,7 +350,7 @@ public final class ShardStore implements AutoCloseable {
         if (integrity.isDamaged(before)) { // Hashed anew, it would pass for another model of the same name.
             throw new IOException(path + " is damaged. Replace it with a sound copy.");
         }
-        GgufLength.requireAll(path, before.size());
+        GgufTruncationCheck.requireAll(path, before.size());
         for (StoreEntry entry : entries()) {
             // A second link to one file, as when up names a pulled model, would be hashed at every start.
             if (before.equals(entry.fingerprint)
@@ -392,7 +392,7 @@ public final class ShardStore implements AutoCloseable {
             return;
         }
         Path path = FileWriter.directoryOf(file).toRealPath().resolve(String.valueOf(file.getFileName()));
-        Fingerprint before = Fingerprint.of(path);
+        FileFingerprint before = FileFingerprint.of(path);
         Metainfo found = hasher.hash(path, before);
         if (found.infoHash().equals(infoHash)) {
             registerWhole(found, path, before, true);
@@ -404,7 +404,7 @@ public final class ShardStore implements AutoCloseable {
      *
      * @throws IOException if it no longer matches the fingerprint
      */
-    Metainfo hash(Path path, Fingerprint before) throws IOException {
+    Metainfo hash(Path path, FileFingerprint before) throws IOException {
         return hasher.hash(path, before);
     }
 
@@ -418,7 +418,7 @@ public final class ShardStore implements AutoCloseable {
      * @param checked whether this process has done that
      * @throws IOException if it has changed since
      */
-    StoredFile adoptAs(Metainfo metainfo, Path path, Fingerprint verified, boolean checked) throws IOException {
+    StoredFile adoptAs(Metainfo metainfo, Path path, FileFingerprint verified, boolean checked) throws IOException {
         verified.requireStill(path);
         return registerWhole(metainfo, path, verified, checked);
     }
@@ -459,7 +459,7 @@ public final class ShardStore implements AutoCloseable {
             if (wantedBytes > Math.max(0, caches.limitBytes())) {
                 throw new IOException("the models leave no room for " + metainfo.name());
             }
-            CacheFolder.create(partialLoans.directory());
+            KvCacheFolder.create(partialLoans.directory());
         } else if (entry == null || entry.map != null) {
             makeRoom(metainfo.piecesRoot(), wantedBytes, metainfo.name());
         }
@@ -503,8 +503,8 @@ public final class ShardStore implements AutoCloseable {
      *
      * @throws IOException if the file is not begun
      */
-    public Arrival arrival(Hash256 piecesRoot, Arrival.Wish wish) throws IOException {
-        return new Arrival(entry(piecesRoot), wish);
+    public DownloadingFile arrival(Hash256 piecesRoot, DownloadingFile.Wish wish) throws IOException {
+        return new DownloadingFile(entry(piecesRoot), wish);
     }
 
     /**
@@ -630,10 +630,10 @@ public final class ShardStore implements AutoCloseable {
         Metainfo named = metainfo.named(String.valueOf(place.getFileName()));
         if (entries.containsKey(named.piecesRoot())) {
             FileWriter.force(place, true);
-            return registerWhole(named, place, Fingerprint.of(place), true);
+            return registerWhole(named, place, FileFingerprint.of(place), true);
         }
         var whole =
-                StoreEntry.whole(named, place, FileChannel.open(place, StandardOpenOption.READ), Fingerprint.of(place));
+                StoreEntry.whole(named, place, FileChannel.open(place, StandardOpenOption.READ), FileFingerprint.of(place));
         whole.checked.or(whole.verified);
         put(whole);
         beginSettling(whole);
@@ -702,7 +702,7 @@ public final class ShardStore implements AutoCloseable {
             entry.map.close();
             entry.map = null;
             entry.path = place;
-            entry.fingerprint = Fingerprint.of(place);
+            entry.fingerprint = FileFingerprint.of(place);
             Metainfo named = entry.metainfo.named(name);
             rename(entry.metainfo, named);
             names.put(named.infoHash(), named);
@@ -738,7 +738,7 @@ public final class ShardStore implements AutoCloseable {
     /** Forces a file to disk, unless it was moved or changed since. A concurrent caller waits until that is done. */
     private void forceToDisk(StoreEntry entry) throws IOException {
         synchronized (entry.settlement) {
-            Fingerprint whole;
+            FileFingerprint whole;
             Path path;
             synchronized (entry) {
                 whole = entry.fingerprint;
@@ -748,7 +748,7 @@ public final class ShardStore implements AutoCloseable {
                 }
                 entry.settling = false;
             }
-            if (Files.exists(path) && Fingerprint.of(path).equals(whole)) {
+            if (Files.exists(path) && FileFingerprint.of(path).equals(whole)) {
                 FileWriter.force(path, true);
                 entry.uncache(entry.view().verified());
                 FileWriter.syncDirectory(FileWriter.directoryOf(path));
@@ -939,7 +939,7 @@ public final class ShardStore implements AutoCloseable {
     private StoreEntry unchanged(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entry(piecesRoot);
         Path path;
-        Fingerprint fingerprint;
+        FileFingerprint fingerprint;
         synchronized (entry) {
             path = entry.path;
             fingerprint = entry.fingerprint;
@@ -990,7 +990,7 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /** @param checked whether it was this process that hashed the file */
-    private synchronized StoredFile registerWhole(Metainfo metainfo, Path path, Fingerprint hashed, boolean checked)
+    private synchronized StoredFile registerWhole(Metainfo metainfo, Path path, FileFingerprint hashed, boolean checked)
             throws IOException {
         requireOpen();
         StoreEntry there = entries.get(metainfo.piecesRoot());
@@ -999,7 +999,7 @@ public final class ShardStore implements AutoCloseable {
                 forget(there);
             } else if (isOurs(there) || !FileWriter.liesIn(shards, path)) {
                 names.put(metainfo.infoHash(), metainfo);
-                copies.put(path, new KnownFile(path, hashed, metainfo));
+                copies.put(path, new CachedFileHashes(path, hashed, metainfo));
                 return there.view(metainfo); // The same bytes under two names are one file.
             }
         }
@@ -1038,7 +1038,7 @@ public final class ShardStore implements AutoCloseable {
                 remove(entry.root());
             }
         }
-        CacheFolder.deleteTemporary(partialLoans.directory());
+        KvCacheFolder.deleteTemporary(partialLoans.directory());
     }
 
     /** From now on no download takes the last of the disk. */

@@ -26,7 +26,7 @@ public final class StoreCatalog {
 
     private final Path root;
     private final Path shards;
-    private final StoreNotes notes;
+    private final StoreSidecarFiles notes;
     private final String openIn;
 
     /**
@@ -63,7 +63,7 @@ public final class StoreCatalog {
         this.root = root;
         this.shards = shards;
         this.openIn = openIn;
-        notes = new StoreNotes(root);
+        notes = new StoreSidecarFiles(root);
     }
 
     /** @throws IOException in one line if there is no such directory */
@@ -95,8 +95,8 @@ public final class StoreCatalog {
     /** All files that are as they were when they were hashed, by name. */
     public List<Item> items() throws IOException {
         var items = new ArrayList<Item>();
-        var whole = new KnownFiles(root.resolve("known"), shards, () -> new FileHasher(BlockHashers.best()));
-        for (KnownFile known : whole.current(openIn.isEmpty())) {
+        var whole = new FileHashCache(root.resolve("known"), shards, () -> new FileHasher(BlockHashers.best()));
+        for (CachedFileHashes known : whole.current(openIn.isEmpty())) {
             items.add(item(
                     known.path(),
                     known.metainfo(),
@@ -115,15 +115,15 @@ public final class StoreCatalog {
     }
 
     /** Lists the unfinished downloads by URL, whose hashes are not known yet. */
-    public List<WebPart.Left> fromWeb() throws IOException {
-        return WebPart.list(root);
+    public List<PartialHttpDownload.Left> fromWeb() throws IOException {
+        return PartialHttpDownload.list(root);
     }
 
     /** Directories in this one that are stores of their own, such as those of several nodes on one machine. */
     public List<Path> storesBelow() throws IOException {
         try (Stream<Path> all = Files.isDirectory(root) ? Files.list(root) : Stream.empty()) {
             return all.filter(path ->
-                            Files.isDirectory(path.resolve("known")) || Files.isDirectory(path.resolve(WebPart.FOLDER)))
+                            Files.isDirectory(path.resolve("known")) || Files.isDirectory(path.resolve(PartialHttpDownload.FOLDER)))
                     .sorted()
                     .toList();
         }
@@ -137,7 +137,7 @@ public final class StoreCatalog {
             if (!Files.exists(data)) {
                 return null;
             }
-            var claimed = PieceMap.claimed(
+            var claimed = PieceResumeData.claimed(
                     meta.resolveSibling(name + ".map"),
                     meta.resolveSibling(name + ".log"),
                     metainfo.piecesRoot(),
@@ -192,10 +192,10 @@ public final class StoreCatalog {
      *
      * @throws IOException in one line if several do
      */
-    public WebPart.@Nullable Left findFromWeb(String what) throws IOException {
+    public PartialHttpDownload.@Nullable Left findFromWeb(String what) throws IOException {
         String digits = what.toLowerCase(Locale.ROOT);
         boolean isHash = digits.matches(DIGITS);
-        List<WebPart.Left> found = fromWeb().stream()
+        List<PartialHttpDownload.Left> found = fromWeb().stream()
                 .filter(left ->
                         left.name().equals(what) || isHash && left.hash().startsWith(digits))
                 .toList();
@@ -205,7 +205,7 @@ public final class StoreCatalog {
         }
         if (found.size() > 1) {
             throw new IOException("'" + what + "' means " + found.size() + " files; name one by its hash: "
-                    + found.stream().map(WebPart.Left::hash).toList() + ".");
+                    + found.stream().map(PartialHttpDownload.Left::hash).toList() + ".");
         }
         return found.getFirst();
     }
@@ -215,8 +215,8 @@ public final class StoreCatalog {
      *
      * @throws IOException in one line if a process is still fetching it
      */
-    public void remove(WebPart.Left left) throws IOException {
-        WebPart.remove(left);
+    public void remove(PartialHttpDownload.Left left) throws IOException {
+        PartialHttpDownload.remove(left);
     }
 
     /** Pins a file against eviction, or unpins it. This works while a process has the store open. */

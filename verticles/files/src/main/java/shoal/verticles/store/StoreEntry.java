@@ -33,7 +33,7 @@ final class StoreEntry {
     /** The pieces that were fetched only to be kept, and may still be in the page cache. */
     final BitSet forDiskAlone = new BitSet();
 
-    /** As {@link Damage#usedAs}. */
+    /** As {@link CorruptPieces#usedAs}. */
     volatile Hash256 usedAs;
 
     Path path;
@@ -41,9 +41,9 @@ final class StoreEntry {
 
     private @Nullable MemorySegment mapping;
 
-    @Nullable PieceMap map; // of partial files
+    @Nullable PieceResumeData map; // of partial files
 
-    @Nullable Fingerprint fingerprint; // Set for complete files only.
+    @Nullable FileFingerprint fingerprint; // Set for complete files only.
 
     /**
      * Its size once all begun pieces have arrived, unless the download releases it first. The store's lock guards this.
@@ -68,7 +68,7 @@ final class StoreEntry {
     }
 
     /** A whole file, as it looked when it was hashed. */
-    static StoreEntry whole(Metainfo metainfo, Path path, FileChannel channel, Fingerprint fingerprint) {
+    static StoreEntry whole(Metainfo metainfo, Path path, FileChannel channel, FileFingerprint fingerprint) {
         var entry = new StoreEntry(metainfo, path, channel);
         entry.verified.set(0, metainfo.pieces().count());
         entry.fingerprint = fingerprint;
@@ -103,7 +103,7 @@ final class StoreEntry {
 
     /** Returns whether a complete file still has the fingerprint with which it was hashed. It reads no data. */
     synchronized boolean isUnchanged() {
-        return fingerprint != null && new KnownFile(path, fingerprint, metainfo).isUnchanged();
+        return fingerprint != null && new CachedFileHashes(path, fingerprint, metainfo).isUnchanged();
     }
 
     long heldBytes() {
@@ -111,7 +111,7 @@ final class StoreEntry {
     }
 
     /** Returns the bytes that will still be written while the file is held. The caller holds the store's lock. */
-    long comingBytes(StoreNotes notes) {
+    long comingBytes(StoreSidecarFiles notes) {
         return notes.users(root()).isEmpty() ? 0 : Math.max(0, expectedBytes - heldBytes());
     }
 
@@ -142,7 +142,7 @@ final class StoreEntry {
 
     /** Forces the written data to disk, and records it in the piece map. */
     void sync() throws IOException {
-        PieceMap journal = map;
+        PieceResumeData journal = map;
         if (journal != null && (unsyncedBytes > 0 || syncing)) {
             FileWriter.force(path, false);
             journal.prove(pieces(), Bitfield.none(metainfo.pieces().count()));
@@ -168,7 +168,7 @@ final class StoreEntry {
         synchronized (this) {
             syncing = false;
             syncedNanos = System.nanoTime();
-            PieceMap journal = map;
+            PieceResumeData journal = map;
             if (journal == null || closed) {
                 return; // The file was completed or removed meanwhile.
             }

@@ -63,7 +63,7 @@ public final class RemoteFile {
     }
 
     /** Exactly these bytes. A server without ranges sends all before them too, so they should lie near the start. */
-    public byte[] read(long first, int count, Duration timeout, Retries retries) throws IOException {
+    public byte[] read(long first, int count, Duration timeout, RetryPolicy retries) throws IOException {
         var bytes = new byte[count];
         while (count > 0) {
             try (WebResponse response = get(Map.of("Range", "bytes=" + first + "-" + (first + count - 1)), timeout)) {

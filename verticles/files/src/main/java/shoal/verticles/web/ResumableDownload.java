@@ -36,7 +36,7 @@ public final class ResumableDownload {
     private final long bytesPerSecond;
     private final Target target;
     private final long startNanos = System.nanoTime();
-    private @Nullable GrowingFile file;
+    private @Nullable HashingFileAppender file;
     private long received;
     private boolean boundsRanges;
 
@@ -101,7 +101,7 @@ public final class ResumableDownload {
      *
      * @return how many bytes travelled
      */
-    public long run(Retries retries) throws IOException {
+    public long run(RetryPolicy retries) throws IOException {
         long furthest = 0;
         int wasted = 0;
         try {
@@ -153,7 +153,7 @@ public final class ResumableDownload {
             }
             long size = target.accept(
                     offset, isRange ? sizeOfWhole(response, offset) : response.length(), response.validator());
-            GrowingFile into = file != null ? file : new GrowingFile(target.partial(), offset);
+            HashingFileAppender into = file != null ? file : new HashingFileAppender(target.partial(), offset);
             file = into;
             if (size >= 0 && into.size() < 0) {
                 into.expect(size, target.newHasher(size));
@@ -219,7 +219,7 @@ public final class ResumableDownload {
     }
 
     /** @param end the offset behind the body's last byte, if that is not the file's end */
-    private void receive(InputStream body, GrowingFile into, long end) throws IOException {
+    private void receive(InputStream body, HashingFileAppender into, long end) throws IOException {
         var buffer = new byte[bytesPerSecond > 0 ? Math.clamp(bytesPerSecond / 20, 1, BUFFER_BYTES) : BUFFER_BYTES];
         while (into.length() != into.size() && into.length() < end) {
             if (!copySome(body, buffer, into, end)) {
@@ -239,7 +239,7 @@ public final class ResumableDownload {
      * Gathers TLS records into one aligned write, which costs the kernel far less than a write for each. Returns false
      * at the end.
      */
-    private boolean copySome(InputStream body, byte[] buffer, GrowingFile into, long end) throws IOException {
+    private boolean copySome(InputStream body, byte[] buffer, HashingFileAppender into, long end) throws IOException {
         long missing = (into.size() < 0 ? end : Math.min(end, into.size())) - into.length();
         int wanted = (int) Math.min(buffer.length - into.length() % buffer.length, missing);
         long begun = System.nanoTime();

@@ -31,14 +31,14 @@ public final class WebClient {
     private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
 
     private final Map<String, String> variables;
-    private final Proxies proxies;
-    private final Tokens tokens;
+    private final ProxySettings proxies;
+    private final BearerTokens tokens;
     private final @Nullable Consumer<URI> guard;
     private @Nullable SSLSocketFactory tls;
     private @Nullable Netrc netrc;
 
     /** Reads no file before the first request. */
-    public WebClient(Map<String, String> variables, Tokens tokens) {
+    public WebClient(Map<String, String> variables, BearerTokens tokens) {
         this(variables, tokens, null);
     }
 
@@ -48,13 +48,13 @@ public final class WebClient {
      * @param guard sees each address before it is asked, those of redirects too, and throws to refuse it
      */
     public static WebClient anonymous(Map<String, String> variables, Consumer<URI> guard) {
-        return new WebClient(variables, Tokens.NONE, guard);
+        return new WebClient(variables, BearerTokens.NONE, guard);
     }
 
-    private WebClient(Map<String, String> variables, Tokens tokens, @Nullable Consumer<URI> guard) {
+    private WebClient(Map<String, String> variables, BearerTokens tokens, @Nullable Consumer<URI> guard) {
         this.guard = guard;
         this.variables = variables;
-        this.proxies = new Proxies(variables);
+        this.proxies = new ProxySettings(variables);
         this.tokens = tokens;
     }
 
@@ -167,7 +167,7 @@ public final class WebClient {
         } catch (IOException failure) {
             throw proxies.explain(address, failure);
         }
-        throw Proxies.loginRefused();
+        throw ProxySettings.loginRefused();
     }
 
     /** A login in the address comes first, then a token, then .netrc. Empty if none is meant for this server. */

@@ -27,7 +27,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.web.Tokens;
+import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.WebClient;
 
 @Timeout(60)
@@ -57,7 +57,7 @@ class WebSeedTest {
                     ? LocalHub.range(exchange, bytes)
                     : LocalHub.status(exchange, path.equals("/m.gguf") ? 302 : 403, "Location", "/" + valid);
         };
-        WebServer server = server(Map.of());
+        WebSeedClient server = server(Map.of());
         for (int i = 0; i < 4; i++) {
             valid.set(i / 2);
             assertArrayEquals(new byte[] {bytes[i]}, server.range(metainfo, i, 1));
@@ -80,8 +80,8 @@ class WebSeedTest {
                     ? LocalHub.range(exchange, bytes)
                     : LocalHub.status(exchange, 403, "X", "");
         };
-        var server = new WebServer(
-                new WebClient(Map.of(), Tokens.NONE), URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"), null);
+        var server = new WebSeedClient(
+                new WebClient(Map.of(), BearerTokens.NONE), URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"), null);
         for (int i = 0; i < 3; i++) {
             assertArrayEquals(new byte[] {bytes[i]}, server.range(metainfo, i, 1));
         }
@@ -97,10 +97,10 @@ class WebSeedTest {
                     exchange -> exchange.getRequestURI().toString().equals(host.endpoint() + "/m.gguf.torrent?secret")
                             ? LocalHub.range(exchange, metainfo.toTorrent())
                             : LocalHub.status(exchange, 404, "Server", "proxy");
-            WebServer server = server(Map.of("HTTP_PROXY", proxy.endpoint()));
+            WebSeedClient server = server(Map.of("HTTP_PROXY", proxy.endpoint()));
             assertEquals(Optional.of(metainfo), server.torrent(metainfo.piecesRoot()));
             assertEquals(List.of(), host.requests);
-            assertEquals(host.endpoint() + "/", new Source(server).toString());
+            assertEquals(host.endpoint() + "/", new DownloadSource(server).toString());
         }
     }
 
@@ -116,7 +116,7 @@ class WebSeedTest {
 
     @Test
     void saysWhyAServerFailsAndForHowLong() {
-        WebServer server = server(Map.of());
+        WebSeedClient server = server(Map.of());
         host.fault = exchange -> LocalHub.status(exchange, 503, "Retry-After", "7");
         assertEquals("PT7S answers 503 and asks to wait 7 s", ask(server));
         assertEquals(3, server.concurrency());
@@ -129,7 +129,7 @@ class WebSeedTest {
         assertTrue(ask(server).contains("Content-Encoding: gzip"));
     }
 
-    private String ask(WebServer server) {
+    private String ask(WebSeedClient server) {
         var outcome = new CompletableFuture<String>();
         var listener = new WebSeed.Listener() {
             @Override
@@ -146,8 +146,8 @@ class WebSeedTest {
         return outcome.orTimeout(50, TimeUnit.SECONDS).join();
     }
 
-    private WebServer server(Map<String, String> environment) {
+    private WebSeedClient server(Map<String, String> environment) {
         URI folder = URI.create(host.endpoint().replace("//", "//me:secret@") + "/?secret");
-        return new WebServer(new WebClient(environment, Tokens.NONE), folder, "m.gguf");
+        return new WebSeedClient(new WebClient(environment, BearerTokens.NONE), folder, "m.gguf");
     }
 }

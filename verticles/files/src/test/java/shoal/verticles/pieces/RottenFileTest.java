@@ -40,9 +40,9 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.scrub.ScrubVerticle;
-import shoal.verticles.store.Damage;
+import shoal.verticles.store.CorruptPieces;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.Integrity;
+import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.Rot;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -58,7 +58,7 @@ class RottenFileTest {
     Path directory;
 
     private final List<Peer> peers = new ArrayList<>();
-    private final BlockingQueue<Damage> found = new LinkedBlockingQueue<>();
+    private final BlockingQueue<CorruptPieces> found = new LinkedBlockingQueue<>();
     private byte[] bytes;
     private Metainfo model;
     private Path seeded;
@@ -116,8 +116,8 @@ class RottenFileTest {
                 interval)));
     }
 
-    private Damage awaitDamage(long... offsets) throws InterruptedException {
-        Damage damage = found.poll(60, TimeUnit.SECONDS);
+    private CorruptPieces awaitDamage(long... offsets) throws InterruptedException {
+        CorruptPieces damage = found.poll(60, TimeUnit.SECONDS);
         assertNotNull(damage, "no damage was found");
         assertArrayEquals(
                 Arrays.stream(offsets)
@@ -151,7 +151,7 @@ class RottenFileTest {
         assertSound(node);
         seeder.close();
         assertTrue(seeder.server.sentBytes() - sent <= (alsoHeader ? 2 : 1) * model.pieceLength());
-        assertTrue(found.stream().noneMatch(Damage::wasInUse));
+        assertTrue(found.stream().noneMatch(CorruptPieces::wasInUse));
         assertTrue(found.peek().describe().matches(".*stories.gguf.* is damaged: at least 1 of its 86 pieces .*"));
         node.close();
         assertSound(peer("node"));
@@ -272,7 +272,7 @@ class RottenFileTest {
     @Test
     void aUsersFileInUseThatIsWrittenOverIsFoundOnceAndATouchedOneIsNot() throws IOException {
         try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
-            Integrity integrity = store.integrity();
+            PieceVerifier integrity = store.integrity();
             integrity.onDamage(found::add);
             StoredFile file = store.adopt(usersCopy);
             store.hold(file.piecesRoot(), "a stage");

@@ -3,4 +3,4 @@ package shoal.verticles.store;
 import shoal.verticles.disk.UnderWindowsRules;
 
 @UnderWindowsRules
-class ArrivalOnWindowsTest extends ArrivalTest {}
+class ArrivalOnWindowsTest extends DownloadingFileTest {}

@@ -85,7 +85,7 @@ class FileHasherTest {
         for (boolean changes : new boolean[] {false, true}) {
             assertThrows(
                     CancellationException.class,
-                    () -> new FileHasher(BlockHashers.best(), bookmarks).hash(file, Fingerprint.of(file), now -> {
+                    () -> new FileHasher(BlockHashers.best(), bookmarks).hash(file, FileFingerprint.of(file), now -> {
                         long done = now.done();
                         if (done >= 40 << 20) {
                             throw new CancellationException();
@@ -97,7 +97,7 @@ class FileHasherTest {
             }
             var told = new ArrayList<Long>();
             Metainfo found = new FileHasher(BlockHashers.best(), bookmarks)
-                    .hash(file, Fingerprint.of(file), now -> told.add(now.done()));
+                    .hash(file, FileFingerprint.of(file), now -> told.add(now.done()));
             assertEquals(new FileHasher(BlockHashers.best()).hash(file).piecesRoot(), found.piecesRoot());
             assertEquals(List.of(changes ? 4L << 20 : 44L << 20, size), List.of(told.getFirst(), told.getLast()));
             assertEquals(changes ? 1 : 0, bookmarks.toFile().list().length);
@@ -155,6 +155,6 @@ class FileHasherTest {
         tree.add(ByteBuffer.wrap(end), hasher);
         assertEquals(
                 tree.finish().piecesRoot(),
-                new FileHasher(hasher).hash(file, Fingerprint.of(file)).piecesRoot());
+                new FileHasher(hasher).hash(file, FileFingerprint.of(file)).piecesRoot());
     }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
-import shoal.verticles.disk.WriteFaults;
+import shoal.verticles.disk.WriteFaultInjector;
 
 class FullDiskTest {
     @Test
@@ -24,7 +24,7 @@ class FullDiskTest {
         store.begin(file);
         assertTrue(store.write(
                 file.piecesRoot(), 0, ByteBuffer.allocate(file.pieces().sizeOf(0))));
-        try (var _ = new WriteFaults(root, 0)) {
+        try (var _ = new WriteFaultInjector(root, 0)) {
             assertThrows(IOException.class, store::close);
         }
         assertThrows(IOException.class, () -> store.begin(file), "a late download must not write into a closed store");

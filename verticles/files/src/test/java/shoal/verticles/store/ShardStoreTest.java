@@ -304,7 +304,7 @@ class ShardStoreTest {
     void whoIsInterruptedWhileItNotesAPieceLeavesAMapThatCanBeProven() throws IOException {
         Path data = Files.createFile(directory.resolve("data"));
         Hash256 root = Hash256.sha256(new byte[0]);
-        try (var map = new PieceMap(data, directory.resolve("map"), directory.resolve("log"), root, 8)) {
+        try (var map = new PieceResumeData(data, directory.resolve("map"), directory.resolve("log"), root, 8)) {
             Thread.currentThread().interrupt();
             assertThrows(IOException.class, () -> map.note(5));
             assertTrue(Thread.interrupted());
@@ -476,7 +476,7 @@ class ShardStoreTest {
                     source, (int) range.sourceOffset(), expected, (int) range.targetOffset(), (int) range.size());
         }
         Path place = directory.resolve("shard-2.gguf");
-        Metainfo written = new LayoutWriter(new FileHasher(hasher))
+        Metainfo written = new GgufLayoutWriter(new FileHasher(hasher))
                 .write(place, new FileLayout(header, ranges, expected.length), List.of(from));
         assertArrayEquals(expected, Files.readAllBytes(place));
         assertEquals(metainfo("shard-2.gguf", expected), written);
@@ -494,7 +494,7 @@ class ShardStoreTest {
         Path from = directory.resolve("source.gguf");
         Files.write(from, randomBytes(1000));
         Path place = directory.resolve("new").resolve("a.gguf");
-        LayoutWriter writer = new LayoutWriter(new FileHasher(hasher));
+        GgufLayoutWriter writer = new GgufLayoutWriter(new FileHasher(hasher));
         FileLayout tooLong = new FileLayout(new byte[10], List.of(new CopyRange(0, 0, 1001, 10)), 2000);
         IOException ends = assertThrows(IOException.class, () -> writer.write(place, tooLong, List.of(from)));
         assertTrue(ends.getMessage().contains("ends at byte 1,000"), ends.getMessage());
@@ -644,7 +644,7 @@ class ShardStoreTest {
         Metainfo kept = stored(first, "kept.gguf", PIECE + 1);
         stored(first, "rotten.gguf", PIECE + 2);
         Path old = first.root();
-        new StoreNotes(old).pin(kept.piecesRoot(), true);
+        new StoreSidecarFiles(old).pin(kept.piecesRoot(), true);
         first.close();
         Path away = old.resolveSibling("away");
         Path root = how.equals("restored") ? old : away;
@@ -918,31 +918,31 @@ class ShardStoreTest {
                 Arrays.copyOf("GGUF".getBytes(java.nio.charset.StandardCharsets.US_ASCII), PIECE * 2));
         ShardStore store = open();
         store.begin(metainfo);
-        var lookIn = new LookIn(store, List.of(directory.resolve("models"), directory.resolve("missing")));
+        var localFileFinder = new LocalFileFinder(store, List.of(directory.resolve("models"), directory.resolve("missing")));
         var taken = new AtomicLong();
         Bitfield all = Bitfield.all(9);
-        StoredFile found = lookIn.take(metainfo, all.without(6), taken::addAndGet);
+        StoredFile found = localFileFinder.take(metainfo, all.without(6), taken::addAndGet);
         assertEquals("####.#.##", found.verified().picture());
         assertEquals(6 * PIECE + 5, taken.get());
 
         Path whole = Files.write(models.resolve("sha256-abc"), bytes);
-        StoredFile mapped = lookIn.take(metainfo, all, taken::addAndGet);
+        StoredFile mapped = localFileFinder.take(metainfo, all, taken::addAndGet);
         assertTrue(mapped.isWhole());
         assertEquals(whole.toRealPath(), mapped.path(), "a whole file is used where it lies");
         try (Stream<Path> left = Files.list(directory.resolve("cache/partial"))) {
             assertEquals(List.of(), left.toList());
         }
         hasher.bytes.set(0);
-        assertEquals(whole.toRealPath(), lookIn.find(metainfo).getFirst().path());
+        assertEquals(whole.toRealPath(), localFileFinder.find(metainfo).getFirst().path());
         assertEquals(
                 PIECE, hasher.bytes.get(), "files of the right size are known; of others the first piece is looked at");
         assertEquals(
                 metainfo.piecesRoot(),
-                lookIn.identify(metainfo.piecesRoot(), "a.gguf").orElseThrow().piecesRoot());
+                localFileFinder.identify(metainfo.piecesRoot(), "a.gguf").orElseThrow().piecesRoot());
         hasher.bytes.set(0);
         assertEquals(
                 metainfo.piecesRoot(),
-                lookIn.identify(metainfo.piecesRoot(), "a.gguf").orElseThrow().piecesRoot());
+                localFileFinder.identify(metainfo.piecesRoot(), "a.gguf").orElseThrow().piecesRoot());
         assertEquals(0, hasher.bytes.get());
     }
 

@@ -20,7 +20,7 @@ class SocksProxyTest {
     @Test
     void aRequestGoesThroughTheSocksProxyOfTheEnvironment() throws Exception {
         try (var proxy = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
-            var request = new Proxies(Map.of("ALL_PROXY", "socks5://127.0.0.1:" + proxy.getLocalPort()))
+            var request = new ProxySettings(Map.of("ALL_PROXY", "socks5://127.0.0.1:" + proxy.getLocalPort()))
                     .open(URI.create("http://models.invalid/a.gguf"));
             var status = new FutureTask<>(request::getResponseCode);
             Thread.startVirtualThread(status);

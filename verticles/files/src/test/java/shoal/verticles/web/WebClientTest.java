@@ -74,7 +74,7 @@ class WebClientTest {
             URI address = URI.create("http://localhost:" + silent.getLocalPort());
             var failure = assertThrows(
                     IOException.class,
-                    () -> new WebClient(Map.of(), Tokens.NONE).get(address, Map.of(), Duration.ofMillis(50)));
+                    () -> new WebClient(Map.of(), BearerTokens.NONE).get(address, Map.of(), Duration.ofMillis(50)));
             assertEquals("the server has sent nothing for too long", WebClient.reason(failure));
         }
     }
@@ -111,7 +111,7 @@ class WebClientTest {
         "https://b.example:444, true"
     })
     void choosesTheProxyBySchemeAndHost(URI address, boolean proxied) throws IOException {
-        var proxies = new Proxies(Map.of(
+        var proxies = new ProxySettings(Map.of(
                 "HTTPS_PROXY", "proxy.example:3128", "no_proxy", ".in.example, b.example:443,10.0.0.0/12,::1,0.1"));
         assertEquals(proxied ? URI.create("http://proxy.example:3128") : null, proxies.proxyFor(address));
     }
@@ -166,7 +166,7 @@ class WebClientTest {
             }
             URI address =
                     URI.create(server.endpoint().replace("//", source.equals("address") ? "//me:p%20w@" : "//") + "/a");
-            Tokens tokens = source.equals("token") ? Tokens.NONE.with(address, "t") : Tokens.NONE;
+            BearerTokens tokens = source.equals("token") ? BearerTokens.NONE.with(address, "t") : BearerTokens.NONE;
             new WebClient(Map.of("HOME", home.toString()), tokens)
                     .get(address, Map.of(), BOUND)
                     .close();
@@ -188,7 +188,7 @@ class WebClientTest {
             })
     void waitsAsRetryAfterSaysByTheServersClock(String value) throws IOException {
         var pauses = new ArrayList<Duration>();
-        var retries = new Retries(3, pauses::add, _ -> {});
+        var retries = new RetryPolicy(3, pauses::add, _ -> {});
         for (int status : new int[] {429, 503}) {
             retries.awaitNext(new HttpStatusException(
                     status, Map.of("Retry-After", value, "Date", "Tue, 06 Nov 2001 08:00:00 GMT")));
@@ -209,11 +209,11 @@ class WebClientTest {
                 "attachment|''"
             })
     void readsTheNameThatAServerOffers(String header, String name) {
-        assertEquals(name, DownloadName.ofDisposition(header));
+        assertEquals(name, DownloadFileName.ofDisposition(header));
     }
 
     private static int firstByte(Map<String, String> environment, String address) throws IOException {
-        try (WebResponse response = new WebClient(environment, Tokens.NONE).get(URI.create(address), Map.of(), BOUND)) {
+        try (WebResponse response = new WebClient(environment, BearerTokens.NONE).get(URI.create(address), Map.of(), BOUND)) {
             return response.body().read();
         }
     }

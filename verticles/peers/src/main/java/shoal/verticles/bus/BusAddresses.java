@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
-import shoal.bridge.internal.prefix.SpareBackups;
+import shoal.bridge.internal.prefix.SpareKvBackups;
 import shoal.bridge.prefix.StageSessions;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.audit.AuditMessage;
@@ -372,7 +372,7 @@ public final class BusAddresses {
     /** The inference stage answers, if that is the pipeline's coordinator. */
     public static final Ask<Local.StageOfPipeline, StageSessions> STAGE_SESSIONS = new Ask<>("local.stage-sessions");
 
-    public static final Ask<Boolean, SpareBackups> SPARE_BACKUPS = new Ask<>("local.spare-backups");
+    public static final Ask<Boolean, SpareKvBackups> SPARE_BACKUPS = new Ask<>("local.spare-backups");
 
     /** The inference stage answers, if all layers of the model with this root are open. */
     public static final Ask<Local.AskWholeModel, WholeModel> WHOLE_MODEL = new Ask<>("local.whole-model");

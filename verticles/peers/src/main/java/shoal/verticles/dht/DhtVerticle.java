@@ -59,7 +59,7 @@ public final class DhtVerticle extends VerticleBase {
     private final Map<Long, FrameStream> asked = new HashMap<>();
     private final Map<Long, Query> queries = new HashMap<>();
     private final Map<Hash256, List<Promise<Integer>>> announcing = new HashMap<>();
-    private @Nullable SavedTable saved;
+    private @Nullable SavedRoutingTable saved;
     private Function<Set<NodeId>, Set<NodeId>> clientsAmong = _ -> Set.of();
     private Set<NodeId> clients = Set.of();
     private Set<PeerConnection> servers = Set.of();
@@ -98,7 +98,7 @@ public final class DhtVerticle extends VerticleBase {
     }
 
     /** Joins through the table's contacts too, and keeps the table up to date. Call it before the verticle is deployed. */
-    public DhtVerticle remembering(SavedTable table) {
+    public DhtVerticle remembering(SavedRoutingTable table) {
         saved = table;
         return this;
     }
@@ -190,11 +190,11 @@ public final class DhtVerticle extends VerticleBase {
     }
 
     private void save() {
-        SavedTable before = saved;
+        SavedRoutingTable before = saved;
         if (before == null || isSaving) {
             return;
         }
-        SavedTable next = before.with(dht.contactsToRemember(), TimeUnit.MILLISECONDS.toDays(wallClock.millis()));
+        SavedRoutingTable next = before.with(dht.contactsToRemember(), TimeUnit.MILLISECONDS.toDays(wallClock.millis()));
         if (next == before) {
             return;
         }

@@ -33,7 +33,7 @@ public final class AtomicFile {
 
     public static void write(Path target, ByteBuffer bytes, Option... options) throws IOException {
         requireReplaceable(target);
-        WriteFaults.check(target);
+        WriteFaultInjector.check(target);
         List<Option> chosen = List.of(options);
         Path temporary = target.resolveSibling(target.getFileName() + "."
                 + HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextInt()) + ".tmp");
@@ -60,7 +60,7 @@ public final class AtomicFile {
 
     /** Replaces the target by a file of the same disk, and waits until that is on the disk. */
     public static void move(Path source, Path target) throws IOException {
-        WriteFaults.check(target);
+        WriteFaultInjector.check(target);
         BusyFiles.replace(source, target);
         syncName(target);
     }

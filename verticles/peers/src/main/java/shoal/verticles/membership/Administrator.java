@@ -30,15 +30,15 @@ import shoal.verticles.peer.PeerConnection;
 public final class Administrator {
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
 
-    public Administrator(SwarmBook book) {
+    public Administrator(LocalSwarmRecords book) {
         require(book);
         this.book = book;
     }
 
     /** @throws IllegalStateException that names the administrators, unless this machine is one */
-    static void require(SwarmBook book) {
+    static void require(LocalSwarmRecords book) {
         if (!book.isAdministrator()) {
             String names = book.administration().administrators().stream()
                     .map(Member::name)

@@ -23,7 +23,7 @@ import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Clears KV caches on all machines of a swarm. One event loop. */
-public record CacheClearing(PeerNetwork peers, CommandBus bus, SwarmBook book) {
+public record CacheClearing(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book) {
     /** For a connection. The exchange has a longer limit of its own, since it waits until the files are deleted. */
     private static final Duration PATIENCE = Duration.ofSeconds(5);
 
@@ -43,7 +43,7 @@ public record CacheClearing(PeerNetwork peers, CommandBus bus, SwarmBook book) {
      */
     public Future<Reply.Cleared> clear(@Nullable String scope) {
         String owner = scope == null ? CacheOwners.ALL : CacheOwners.ofScope(scope);
-        if (!ClearingBook.mayClear(book.right(), owner)) {
+        if (!CacheClearingRecord.mayClear(book.right(), owner)) {
             return Future.failedFuture(
                     new CommandException(
                             ErrorCode.NOT_ALLOWED,

@@ -30,11 +30,11 @@ public final class CacheOwners {
     public static final String ALL = "all";
 
     private final String swarm;
-    private final Map<ClearingBook.Key, Long> clearings;
+    private final Map<CacheClearingRecord.Key, Long> clearings;
     private final Set<String> removed = new TreeSet<>();
     private final Map<String, String> generations = new ConcurrentHashMap<>();
 
-    CacheOwners(String swarm, Map<ClearingBook.Key, Long> clearings, Set<Long> removedIds) {
+    CacheOwners(String swarm, Map<CacheClearingRecord.Key, Long> clearings, Set<Long> removedIds) {
         this.swarm = swarm;
         this.clearings = clearings;
         removedIds.forEach(id -> removed.add(ofPerson(id)));
@@ -67,7 +67,7 @@ public final class CacheOwners {
             own.keySet()
                     .removeIf(key -> !key.owner().equals(owner) && !key.owner().equals(ALL));
         }
-        return Hash256.sha256(out.toBytes(), ClearingBook.offerOf(own)).toHex().substring(0, 12);
+        return Hash256.sha256(out.toBytes(), CacheClearingRecord.offerOf(own)).toHex().substring(0, 12);
     }
 
     /** Whether an owner's caches of an earlier moment have to go. */

@@ -66,7 +66,7 @@ public final class MembershipVerticle extends VerticleBase {
 
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
 
     private final Set<NodeId> calling = new HashSet<>();
     private final Set<NodeId> unanswered = new HashSet<>();
@@ -76,11 +76,11 @@ public final class MembershipVerticle extends VerticleBase {
     private final List<Runnable> subscriptions = new ArrayList<>();
     private boolean isUsageDue;
     private RecordExchange exchange;
-    private OlderPeers older;
+    private LegacyRecordMessages older;
     private PersonLinks links;
 
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
-    public MembershipVerticle(PeerNetwork peers, CommandBus bus, SwarmBook book) {
+    public MembershipVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -89,7 +89,7 @@ public final class MembershipVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         exchange = new RecordExchange(context, book);
-        older = new OlderPeers(context, book);
+        older = new LegacyRecordMessages(context, book);
         links = new PersonLinks(peers, book, older);
         bus.answerLocally(BusAddresses.REDEEM_LINK, links::redeem);
         bus.answerLocally(
@@ -117,7 +117,7 @@ public final class MembershipVerticle extends VerticleBase {
             boolean missesOne = !unanswered.isEmpty();
             call();
             vertx.executeBlocking(
-                    Executors.callable(() -> book.records().values().forEach(Replica::save)), false);
+                    Executors.callable(() -> book.records().values().forEach(ReplicatedRecord::save)), false);
             return missesOne;
         });
         peers.onPeerLost(_ -> calls.wake());
@@ -257,7 +257,7 @@ public final class MembershipVerticle extends VerticleBase {
     }
 
     private Future<?> exchangeWithAll() {
-        return Gossip.audience(peers, book)
+        return GossipTargets.audience(peers, book)
                 .compose(all -> Future.join(all.stream().map(exchange::with).toList()));
     }
 
@@ -340,11 +340,11 @@ public final class MembershipVerticle extends VerticleBase {
             }
             case Frame.Records _
             when peer.right() != Right.GUEST -> {
-                return exchange.answer(Party.of(peer), RecordNews.of(question)).toFrame();
+                return exchange.answer(ExchangePeer.of(peer), RecordUpdate.of(question)).toFrame();
             }
             case Frame.RosterNews news
             when peer.right() != Right.GUEST -> {
-                book.consider(news, Party.of(peer));
+                book.consider(news, ExchangePeer.of(peer));
                 return book.news();
             }
 

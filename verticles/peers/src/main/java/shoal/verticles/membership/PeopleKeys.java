@@ -17,7 +17,7 @@ import shoal.codec.people.Secrets;
 import shoal.codec.wire.ErrorCode;
 
 /** What an administrator does about people. Each method blocks, and throws {@link IllegalArgumentException} with cause and remedy. */
-public record PeopleKeys(PeopleBook book) {
+public record PeopleKeys(PeopleRecord book) {
     public static final Duration LINK_LIFE = Duration.ofHours(24);
 
     private static final SecureRandom RANDOM = new SecureRandom();

@@ -17,7 +17,7 @@ import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Takes a person's link to an administrator, which turns it into a key. The lists of people travel along, so the key holds at once. */
-record PersonLinks(PeerNetwork peers, SwarmBook book, OlderPeers messages) {
+record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessages messages) {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     /** The administrator's side. It blocks. */

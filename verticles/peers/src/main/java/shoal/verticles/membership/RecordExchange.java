@@ -20,7 +20,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerConnection;
 
 /**
- * Brings two machines' {@link Replica}s into step, by push-pull anti-entropy. The asker sends its digests, and gets what differs. If it still
+ * Brings two machines' {@link ReplicatedRecord}s into step, by push-pull anti-entropy. The asker sends its digests, and gets what differs. If it still
  * has other records after their merge, it sends those. One event loop.
  */
 public final class RecordExchange {
@@ -28,15 +28,15 @@ public final class RecordExchange {
     private static final Logger LOG = LoggerFactory.getLogger(RecordExchange.class);
 
     private final Context context;
-    private final SwarmBook book;
-    private final OlderPeers older;
+    private final LocalSwarmRecords book;
+    private final LegacyRecordMessages older;
     private final Set<PeerConnection> running = new HashSet<>();
     private final Map<PeerConnection, Promise<Void>> waiting = new HashMap<>();
 
-    public RecordExchange(Context context, SwarmBook book) {
+    public RecordExchange(Context context, LocalSwarmRecords book) {
         this.context = context;
         this.book = book;
-        older = new OlderPeers(context, book);
+        older = new LegacyRecordMessages(context, book);
     }
 
     /** Completes when both have what either had at the call. All calls during one exchange share the next. Any thread may call it. */
@@ -65,24 +65,24 @@ public final class RecordExchange {
     }
 
     private Future<Void> exchange(PeerConnection peer) {
-        return context.executeBlocking(() -> news(Party.of(peer), Map.of()), false)
+        return context.executeBlocking(() -> news(ExchangePeer.of(peer), Map.of()), false)
                 .compose(digests -> ask(peer, digests))
                 .compose(rest -> rest.hasOffers() ? ask(peer, rest).mapEmpty() : Future.succeededFuture());
     }
 
-    private Future<RecordNews> ask(PeerConnection peer, RecordNews own) {
+    private Future<RecordUpdate> ask(PeerConnection peer, RecordUpdate own) {
         return peer.ask(StreamKind.MEMBERS, own.toFrame(), TIMEOUT)
-                .compose(told -> context.executeBlocking(() -> answer(Party.of(peer), RecordNews.of(told)), false));
+                .compose(told -> context.executeBlocking(() -> answer(ExchangePeer.of(peer), RecordUpdate.of(told)), false));
     }
 
     /** Merges what was offered, and returns what the other still lacks. It blocks. @throws MalformedException for another swarm's roster */
-    RecordNews answer(Party other, RecordNews news) {
+    RecordUpdate answer(ExchangePeer other, RecordUpdate news) {
         book.hearTime(news.epochSeconds(), other);
         book.records().forEach((name, replica) -> {
             try {
-                if (news.records().get(name) instanceof RecordNews.Told told
+                if (news.records().get(name) instanceof RecordUpdate.Told told
                         && told.offer().hasRemaining()
-                        && (replica instanceof RosterBook || belongs(other, replica) && replica.offer(other) != null)) {
+                        && (replica instanceof RosterRecord || belongs(other, replica) && replica.offer(other) != null)) {
                     replica.hear(Frame.copy(told.offer()), other);
                 }
             } catch (MalformedException | IllegalArgumentException unusable) {
@@ -95,24 +95,24 @@ public final class RecordExchange {
         return news(other, news.records());
     }
 
-    RecordNews news(Party to, Map<String, RecordNews.Told> theirs) {
-        var own = new LinkedHashMap<String, RecordNews.Told>();
+    RecordUpdate news(ExchangePeer to, Map<String, RecordUpdate.Told> theirs) {
+        var own = new LinkedHashMap<String, RecordUpdate.Told>();
         book.records().forEach((name, replica) -> {
-            if ((replica instanceof RosterBook || belongs(to, replica)) && replica.offer(to) instanceof byte[] offer) {
+            if ((replica instanceof RosterRecord || belongs(to, replica)) && replica.offer(to) instanceof byte[] offer) {
                 Hash256 digest = Hash256.sha256(offer);
-                boolean differs = theirs.get(name) instanceof RecordNews.Told other
+                boolean differs = theirs.get(name) instanceof RecordUpdate.Told other
                         && !other.digest().equals(digest);
                 own.put(
                         name,
-                        new RecordNews.Told(
+                        new RecordUpdate.Told(
                                 digest, ByteBuffer.wrap(differs && belongs(to, replica) ? offer : new byte[0])));
             }
         });
-        return new RecordNews(book.clock().instant().getEpochSecond(), own);
+        return new RecordUpdate(book.clock().instant().getEpochSecond(), own);
     }
 
     /** A predecessor's records pass between its members alone. A newer roster can show that a machine is one, and proves itself. */
-    private boolean belongs(Party other, Replica<?> replica) {
+    private boolean belongs(ExchangePeer other, ReplicatedRecord<?> replica) {
         return replica.book.equals(book)
                 || replica.book.roster().member(other.id()).isPresent();
     }

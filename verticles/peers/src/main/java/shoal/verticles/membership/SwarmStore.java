@@ -31,7 +31,7 @@ import shoal.codec.people.People;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.disk.AtomicFile;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.identity.Identity;
 
 /**
@@ -44,11 +44,11 @@ public record SwarmStore(Path path) {
     private static final String UNKNOWN = "0";
 
     /** @param book null if the roster is lost */
-    public record Aside(String id, @Nullable SwarmBook book, People people, ModelList models) {}
+    public record Aside(String id, @Nullable LocalSwarmRecords book, People people, ModelList models) {}
 
     /** The one that was entered or changed last comes first. */
     public List<Aside> aside() throws IOException {
-        String present = SwarmBook.open(path).map(book -> book.folder.id()).orElse("");
+        String present = LocalSwarmRecords.open(path).map(book -> book.folder.id()).orElse("");
         List<String> ids = Stream.ofNullable(SwarmFolder.all(path).toFile().listFiles(File::isDirectory))
                 .flatMap(Stream::of)
                 .sorted(Comparator.comparingLong(
@@ -59,7 +59,7 @@ public record SwarmStore(Path path) {
         var all = new ArrayList<Aside>();
         for (String id : ids) {
             all.add(
-                    SwarmBook.openAside(path, id, 0).orElse(null) instanceof SwarmBook book
+                    LocalSwarmRecords.openAside(path, id, 0).orElse(null) instanceof LocalSwarmRecords book
                             ? new Aside(
                                     id,
                                     book,
@@ -69,15 +69,15 @@ public record SwarmStore(Path path) {
                                     id,
                                     null,
                                     People.NONE,
-                                    ModelBook.read(new SwarmFolder(path, id, false).find(SwarmFolder.MODELS))));
+                                    ModelListRecord.read(new SwarmFolder(path, id, false).find(SwarmFolder.MODELS))));
         }
         return all;
     }
 
     /** The present one first. */
-    private List<SwarmBook> books() throws IOException {
+    private List<LocalSwarmRecords> books() throws IOException {
         return Stream.concat(
-                        SwarmBook.open(path).stream(), aside().stream().flatMap(each -> Stream.ofNullable(each.book)))
+                        LocalSwarmRecords.open(path).stream(), aside().stream().flatMap(each -> Stream.ofNullable(each.book)))
                 .toList();
     }
 
@@ -91,20 +91,20 @@ public record SwarmStore(Path path) {
     }
 
     /** Begins a swarm whose owner is this machine, with its {@link #ownModels}. */
-    public SwarmBook found(Charter charter, String machineName) throws IOException {
+    public LocalSwarmRecords found(Charter charter, String machineName) throws IOException {
         migrate();
         ModelList own = ownModels();
-        SwarmBook book = founded(charter, machineName, "");
+        LocalSwarmRecords book = founded(charter, machineName, "");
         book.models().change(_ -> own);
         return enter(book);
     }
 
     /** Begins a swarm that has the people and the models of the present one, and this machine for its owner. */
-    public SwarmBook foundSuccessor(Charter charter) throws IOException {
+    public LocalSwarmRecords foundSuccessor(Charter charter) throws IOException {
         migrate();
-        SwarmBook old = SwarmBook.open(path).orElseThrow();
+        LocalSwarmRecords old = LocalSwarmRecords.open(path).orElseThrow();
         copyAside(old);
-        SwarmBook book = founded(charter, old.name(), old.folder.id());
+        LocalSwarmRecords book = founded(charter, old.name(), old.folder.id());
         book.models().change(_ -> book.inheritance());
         book.people().change(_ -> old.people().all());
         book.usage().hear(Frame.copy(old.usage().value()), book.self());
@@ -112,11 +112,11 @@ public record SwarmStore(Path path) {
     }
 
     /** A membership names its signer and no swarm, so those that this key may have signed before begin as ended. */
-    private SwarmBook founded(Charter charter, String machineName, String predecessor) throws IOException {
-        Identity owner = SwarmBook.machineKey(path);
+    private LocalSwarmRecords founded(Charter charter, String machineName, String predecessor) throws IOException {
+        Identity owner = LocalSwarmRecords.machineKey(path);
         Set<Long> ended = books().stream()
                 .filter(book -> book.isOwner() || book.administration().hasActs())
-                .map(SwarmBook::roster)
+                .map(LocalSwarmRecords::roster)
                 .flatMap(roster ->
                         Stream.concat(roster.members().stream().map(Member::serial), roster.removed().stream()))
                 .limit(Roster.MAX_SERIALS / 2)
@@ -127,20 +127,20 @@ public record SwarmStore(Path path) {
         var known = Administration.of(
                 own.machine(), new SwarmRecords(new Roster(1, charter, List.of(first), ended).sign(owner), List.of()));
         String id = SwarmFile.idOf(own.machine(), known);
-        return new SwarmBook(
+        return new LocalSwarmRecords(
                 new SwarmFolder(path, id, false),
                 new SwarmFile(id, own.machine(), own.sign(owner), known, Ledger.EMPTY, predecessor));
     }
 
     /** The swarm that this machine has founded last, if it is in none now, and was not removed from that one. */
-    public Optional<SwarmBook> resumable() throws IOException {
-        return SwarmBook.open(path).isPresent()
+    public Optional<LocalSwarmRecords> resumable() throws IOException {
+        return LocalSwarmRecords.open(path).isPresent()
                 ? Optional.empty()
-                : books().stream().filter(SwarmBook::isOwner).findFirst().filter(SwarmBook::isAdministrator);
+                : books().stream().filter(LocalSwarmRecords::isOwner).findFirst().filter(LocalSwarmRecords::isAdministrator);
     }
 
     /** Goes on with the {@link #resumable} swarm. The models that {@code up} has linked for it count as pulled, since their links are gone. */
-    public void resume(SwarmBook own) throws IOException {
+    public void resume(LocalSwarmRecords own) throws IOException {
         own.models().change(ModelList::inherited);
         new Administrator(own).amend(Charter::withoutModels);
         enter(own);
@@ -151,7 +151,7 @@ public record SwarmStore(Path path) {
      *
      * @throws MalformedException unless the answer admits this machine
      */
-    public SwarmBook admitted(NodeId inviter, Frame.Admitted answer) throws IOException {
+    public LocalSwarmRecords admitted(NodeId inviter, Frame.Admitted answer) throws IOException {
         migrate();
         SwarmRecords told = SwarmRecords.parse(answer.roster().signed());
         NodeId owner = told.roster().signer();
@@ -162,15 +162,15 @@ public record SwarmStore(Path path) {
             throw new MalformedException("the machine that made the invitation may not admit members");
         }
         String id = SwarmFile.idOf(owner, theirs);
-        List<SwarmBook> books = books();
+        List<LocalSwarmRecords> books = books();
         SwarmFile held = books.stream()
-                .map(SwarmBook::file)
+                .map(LocalSwarmRecords::file)
                 .filter(file ->
                         SwarmFile.idOf(file.owner(), file.administration()).equals(id))
                 .findFirst()
                 .orElse(new SwarmFile(id, owner, signed, theirs, Ledger.EMPTY, predecessor(books, owner)));
         boolean isSame = held.membership().content().equals(signed.content());
-        var book = new SwarmBook(
+        var book = new LocalSwarmRecords(
                 new SwarmFolder(path, held.id(), false),
                 new SwarmFile(
                         held.id(),
@@ -183,13 +183,13 @@ public record SwarmStore(Path path) {
             throw new IOException(
                     "this machine, or the one that made the invitation, has been removed from the swarm. Ask an administrator for another: shoal invite");
         }
-        SwarmBook entered = enter(book);
-        entered.hearTime(answer.roster().epochSeconds(), new Party(inviter, Right.COORDINATE));
+        LocalSwarmRecords entered = enter(book);
+        entered.hearTime(answer.roster().epochSeconds(), new ExchangePeer(inviter, Right.COORDINATE));
         return entered;
     }
 
     /** Whether a swarm is a successor shows only in the exchange. It is most likely that of one which has had its founder, or else of the last. */
-    private static String predecessor(List<SwarmBook> books, NodeId founder) {
+    private static String predecessor(List<LocalSwarmRecords> books, NodeId founder) {
         return books.stream()
                 .filter(book -> !book.owner().equals(founder) && !book.isOwner())
                 .sorted(Comparator.comparing(
@@ -199,9 +199,9 @@ public record SwarmStore(Path path) {
                 .orElse("");
     }
 
-    private SwarmBook enter(SwarmBook next) throws IOException {
+    private LocalSwarmRecords enter(LocalSwarmRecords next) throws IOException {
         Path aside = SwarmFile.in(Files.createDirectories(next.folder()));
-        SwarmBook present = SwarmBook.open(path).orElse(null);
+        LocalSwarmRecords present = LocalSwarmRecords.open(path).orElse(null);
         if (present != null) {
             copyAside(present);
         }
@@ -213,16 +213,16 @@ public record SwarmStore(Path path) {
         }
         next.file().write(SwarmFile.in(path));
         Files.deleteIfExists(aside);
-        return SwarmBook.open(path).orElseThrow();
+        return LocalSwarmRecords.open(path).orElseThrow();
     }
 
-    private static void copyAside(SwarmBook present) throws IOException {
+    private static void copyAside(LocalSwarmRecords present) throws IOException {
         present.file().write(SwarmFile.in(Files.createDirectories(present.folder())));
     }
 
     /** A command and its machine may both do it. */
     void setAside(String id) throws IOException {
-        if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present
+        if (LocalSwarmRecords.open(path).orElse(null) instanceof LocalSwarmRecords present
                 && present.folder.id().equals(id)) {
             migrate(present);
             deleteCaches();
@@ -236,7 +236,7 @@ public record SwarmStore(Path path) {
 
     /** The folder of the conversations' KV caches, which go with the membership. */
     public Path caches() {
-        return SwarmBook.files(path).resolve(CacheFolder.NAME);
+        return LocalSwarmRecords.files(path).resolve(KvCacheFolder.NAME);
     }
 
     /** An earlier version has kept them when the machine left its last swarm. A role's store has had no swarm, and stays as it is. */
@@ -247,8 +247,8 @@ public record SwarmStore(Path path) {
     }
 
     private void deleteCaches() throws IOException {
-        CacheFolder.deleteTemporary(caches());
-        CacheFolder.deleteKept(caches(), _ -> true);
+        KvCacheFolder.deleteTemporary(caches());
+        KvCacheFolder.deleteKept(caches(), _ -> true);
     }
 
     /** The roster goes last, since a list without one counts as this machine's own. */
@@ -265,7 +265,7 @@ public record SwarmStore(Path path) {
 
     /** Moves the records of an earlier version into their swarm's folder. Every step may be repeated. */
     public void migrate() throws IOException {
-        if (SwarmBook.open(path).orElse(null) instanceof SwarmBook present) {
+        if (LocalSwarmRecords.open(path).orElse(null) instanceof LocalSwarmRecords present) {
             migrate(present);
         }
         var unknown = new SwarmFolder(path, UNKNOWN, false);
@@ -274,15 +274,15 @@ public record SwarmStore(Path path) {
             if (Files.exists(former)) {
                 unknown.write(
                         SwarmFolder.MODELS,
-                        ModelBook.read(List.of(former))
-                                .merge(ModelBook.read(unknown.find(SwarmFolder.MODELS)))
+                        ModelListRecord.read(List.of(former))
+                                .merge(ModelListRecord.read(unknown.find(SwarmFolder.MODELS)))
                                 .toBytes());
                 Files.delete(former);
             }
         }
     }
 
-    private void migrate(SwarmBook present) throws IOException {
+    private void migrate(LocalSwarmRecords present) throws IOException {
         Files.createDirectories(present.folder());
         for (Map.Entry<String, String> each : SwarmFolder.FORMER_PLACES.entrySet()) {
             Path former = path.resolve(each.getValue());
@@ -307,16 +307,16 @@ public record SwarmStore(Path path) {
      * after each of the two steps, so a crash between them loses nothing.
      */
     public void takeOwnersKey() throws IOException {
-        SwarmBook book = SwarmBook.open(path).filter(SwarmBook::isOwner).orElse(null);
-        if (book == null || SwarmBook.machineKey(path).nodeId().equals(book.owner())) {
+        LocalSwarmRecords book = LocalSwarmRecords.open(path).filter(LocalSwarmRecords::isOwner).orElse(null);
+        if (book == null || LocalSwarmRecords.machineKey(path).nodeId().equals(book.owner())) {
             return;
         }
-        Identity key = Files.exists(SwarmBook.rendezvousKey(path))
-                ? Identity.loadOrCreate(SwarmBook.rendezvousKey(path))
+        Identity key = Files.exists(LocalSwarmRecords.rendezvousKey(path))
+                ? Identity.loadOrCreate(LocalSwarmRecords.rendezvousKey(path))
                 : null;
         if (key == null || !key.nodeId().equals(book.owner())) {
             throw new IOException(
-                    SwarmBook.rendezvousKey(path) + " is not the key of the swarm's owner. Restore it, or delete "
+                    LocalSwarmRecords.rendezvousKey(path) + " is not the key of the swarm's owner. Restore it, or delete "
                             + SwarmFile.in(path) + " and start the swarm anew.");
         }
         var own = new Membership(book.roster().owner().serial(), book.owner(), Right.COORDINATE);
@@ -331,8 +331,8 @@ public record SwarmStore(Path path) {
                         "")
                 .write(SwarmFile.in(path));
         Files.move(
-                SwarmBook.rendezvousKey(path),
-                SwarmBook.files(path).resolve("identity.pem"),
+                LocalSwarmRecords.rendezvousKey(path),
+                LocalSwarmRecords.files(path).resolve("identity.pem"),
                 StandardCopyOption.ATOMIC_MOVE);
     }
 }

@@ -27,19 +27,19 @@ final class Books {
 
     private Books() {}
 
-    static SwarmBook found(Path store) throws IOException {
+    static LocalSwarmRecords found(Path store) throws IOException {
         return new SwarmStore(store).found(CHARTER, store.getFileName().toString());
     }
 
     /** What the inviter answers to the machine of that store. */
-    static Frame.Admitted admit(SwarmBook inviter, Path store, long serial) throws IOException {
+    static Frame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial) throws IOException {
         return admit(inviter, store, serial, Right.COMPUTE);
     }
 
-    static Frame.Admitted admit(SwarmBook inviter, Path store, long serial, Right right) throws IOException {
+    static Frame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial, Right right) throws IOException {
         var member = new Member(
                 serial,
-                SwarmBook.machineKey(store).nodeId(),
+                LocalSwarmRecords.machineKey(store).nodeId(),
                 store.getFileName().toString(),
                 right,
                 false,
@@ -55,14 +55,14 @@ final class Books {
                 new Membership(serial, member.id(), right).sign(inviter.key()).toBytes(), inviter.news());
     }
 
-    static SwarmBook join(SwarmBook inviter, Path store, long serial) throws IOException {
-        SwarmBook joined = new SwarmStore(store).admitted(inviter.machine(), admit(inviter, store, serial));
+    static LocalSwarmRecords join(LocalSwarmRecords inviter, Path store, long serial) throws IOException {
+        LocalSwarmRecords joined = new SwarmStore(store).admitted(inviter.machine(), admit(inviter, store, serial));
         meet(joined, inviter);
         meet(inviter, joined);
         return joined;
     }
 
-    static void appoint(SwarmBook owner, SwarmBook member) throws IOException {
+    static void appoint(LocalSwarmRecords owner, LocalSwarmRecords member) throws IOException {
         Administration known = owner.administration();
         owner.rosters.decide(
                 known.act(
@@ -74,21 +74,21 @@ final class Books {
     }
 
     /** The four messages of one exchange. */
-    static void meet(SwarmBook asker, SwarmBook other) {
-        RecordNews news = new RecordExchange(null, asker).news(other.self(), Map.of());
-        for (SwarmBook reader : List.of(other, asker, other, asker)) {
+    static void meet(LocalSwarmRecords asker, LocalSwarmRecords other) {
+        RecordUpdate news = new RecordExchange(null, asker).news(other.self(), Map.of());
+        for (LocalSwarmRecords reader : List.of(other, asker, other, asker)) {
             news = new RecordExchange(null, reader)
-                    .answer((reader == other ? asker : other).self(), RecordNews.of(news.toFrame()));
+                    .answer((reader == other ? asker : other).self(), RecordUpdate.of(news.toFrame()));
         }
     }
 
-    static String addPerson(SwarmBook administrator, String name) throws IOException {
+    static String addPerson(LocalSwarmRecords administrator, String name) throws IOException {
         return new PeopleKeys(administrator.people())
                 .add(name, PeopleKeys.Rights.UNCHANGED, "", true)
                 .secret();
     }
 
-    static void addModel(SwarmBook book, String name) throws IOException {
+    static void addModel(LocalSwarmRecords book, String name) throws IOException {
         var files = new ModelFiles(
                 new Frame.FileEntry(Hash256.ZERO, Hash256.ZERO, "m.gguf", 1),
                 null,
@@ -98,12 +98,12 @@ final class Books {
         book.models().put(ModelEntry.of(name, book.models().stampFor(name), name, ModelPreset.NONE, files));
     }
 
-    static void removeModel(SwarmBook book, String name) throws IOException {
+    static void removeModel(LocalSwarmRecords book, String name) throws IOException {
         book.models().put(ModelEntry.tombstone(name, book.models().stampFor(name), ModelEntry.State.REMOVED));
     }
 
     /** The names of the people and of the models. */
-    static String contents(SwarmBook book) {
+    static String contents(LocalSwarmRecords book) {
         return Stream.concat(
                         book.people().all().persons().values().stream().map(Person::name),
                         book.models().list().listed().stream().map(ModelEntry::name))
@@ -112,13 +112,13 @@ final class Books {
     }
 
     /** A backup of the store, beside it. */
-    static SwarmBook copy(SwarmBook book) throws IOException {
+    static LocalSwarmRecords copy(LocalSwarmRecords book) throws IOException {
         Path copy = Files.createTempDirectory(book.store().getParent(), "copy");
         try (Stream<Path> all = Files.walk(book.store())) {
             for (Path each : all.skip(1).toList()) {
                 Files.copy(each, copy.resolve(book.store().relativize(each)), StandardCopyOption.COPY_ATTRIBUTES);
             }
         }
-        return SwarmBook.open(copy).orElseThrow();
+        return LocalSwarmRecords.open(copy).orElseThrow();
     }
 }

@@ -45,7 +45,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.disk.WriteFaults;
+import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.OrderCodec;
@@ -71,8 +71,8 @@ final class MembershipTest {
     private CommandBus bus;
     private Machine owner;
 
-    private record Machine(SwarmBook book, QuicEndpoint peers) {
-        void await(Predicate<SwarmBook> wanted) throws InterruptedException {
+    private record Machine(LocalSwarmRecords book, QuicEndpoint peers) {
+        void await(Predicate<LocalSwarmRecords> wanted) throws InterruptedException {
             var changes = new Semaphore(0);
             book.onChange(changes::release);
             book.people().onChange(changes::release);
@@ -101,7 +101,7 @@ final class MembershipTest {
         vertx.close().await();
     }
 
-    private Machine startOwner(SwarmBook book) throws IOException {
+    private Machine startOwner(LocalSwarmRecords book) throws IOException {
         Machine started = start(book, book.key());
         new Administrator(book).amend(charter -> charter.withAddresses(started.peers.advertised()));
         return started;
@@ -123,7 +123,7 @@ final class MembershipTest {
                 .await();
     }
 
-    private Machine start(SwarmBook book, Identity key) {
+    private Machine start(LocalSwarmRecords book, Identity key) {
         QuicEndpoint peers = open(key, book.admission());
         for (StreamKind kind : List.of(StreamKind.DHT, StreamKind.DOOR, StreamKind.STAGE, StreamKind.JOURNAL)) {
             peers.onStream(kind, stream -> stream.onFrame(_ -> stream.refuse(ErrorCode.BUSY, "it got through")));
@@ -132,9 +132,9 @@ final class MembershipTest {
         return new Machine(book, peers);
     }
 
-    private SwarmBook admit(String name, Right right) throws IOException {
+    private LocalSwarmRecords admit(String name, Right right) throws IOException {
         Path store = directory.resolve(name);
-        QuicEndpoint guest = open(SwarmBook.machineKey(store), null);
+        QuicEndpoint guest = open(LocalSwarmRecords.machineKey(store), null);
         var wish = new Frame.Redeem(
                 new Administrator(owner.book).invite(right, BOUND, 1, true).ticket(), name, 0, false, List.of());
         Frame answer = guest.connectAsGuest(owner.peers.bound())
@@ -146,7 +146,7 @@ final class MembershipTest {
 
     private Machine start(String name) throws IOException {
         Path store = directory.resolve(name);
-        return start(SwarmBook.open(store).orElseThrow(), SwarmBook.machineKey(store));
+        return start(LocalSwarmRecords.open(store).orElseThrow(), LocalSwarmRecords.machineKey(store));
     }
 
     private Machine join(String name, Right right) throws IOException {
@@ -219,7 +219,7 @@ final class MembershipTest {
         assertEquals(ErrorCode.NOT_ALLOWED, answer(porch, attic, StreamKind.DHT));
         assertEquals(
                 cellar.book.roster(),
-                SwarmBook.open(directory.resolve("cellar")).orElseThrow().roster());
+                LocalSwarmRecords.open(directory.resolve("cellar")).orElseThrow().roster());
     }
 
     @Test
@@ -227,12 +227,12 @@ final class MembershipTest {
         admit("attic", Right.ASK);
         new Administrator(owner.book).remove("attic");
         start("attic").await(book -> book.right() == Right.GUEST);
-        assertEquals(Optional.empty(), SwarmBook.open(directory.resolve("attic")));
+        assertEquals(Optional.empty(), LocalSwarmRecords.open(directory.resolve("attic")));
     }
 
     @Test
     void aGuestGetsNoRosterAndLittleMemory() throws Exception {
-        SwarmBook foreign = new SwarmStore(directory.resolve("foreign")).found(CHARTER, "kitchen");
+        LocalSwarmRecords foreign = new SwarmStore(directory.resolve("foreign")).found(CHARTER, "kitchen");
         PeerConnection guest = start(foreign, foreign.key())
                 .peers
                 .connectAsGuest(owner.peers.bound())
@@ -272,7 +272,7 @@ final class MembershipTest {
         Machine cellar = join("cellar", Right.ASK);
         owner.peers.close().await();
         Files.write(file, backup);
-        owner = startOwner(SwarmBook.open(directory.resolve("owner")).orElseThrow());
+        owner = startOwner(LocalSwarmRecords.open(directory.resolve("owner")).orElseThrow());
         owner.peers.connect(cellar.peers.contact()).await();
         owner.await(book ->
                 book.roster().members().stream().map(Member::name).toList().equals(List.of("kitchen", "cellar")));
@@ -280,11 +280,11 @@ final class MembershipTest {
 
     @Test
     void aWrongClockFollowsTheOwners() throws IOException {
-        SwarmBook attic = admit("attic", Right.ASK);
+        LocalSwarmRecords attic = admit("attic", Right.ASK);
         var news = new Frame.RosterNews(owner.book.news().signed(), 86_400);
-        attic.consider(news, new Party(owner.book.machine(), Right.COMPUTE));
+        attic.consider(news, new ExchangePeer(owner.book.machine(), Right.COMPUTE));
         assertNotEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
-        attic.consider(news, new Party(owner.book.machine(), Right.COORDINATE));
+        attic.consider(news, new ExchangePeer(owner.book.machine(), Right.COORDINATE));
         assertEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
     }
 
@@ -303,12 +303,12 @@ final class MembershipTest {
 
         String text = Files.readString(SwarmFile.in(store));
         Files.writeString(SwarmFile.in(store), "\uFEFF" + text.replace("\n", "\r\n"), StandardCharsets.UTF_16LE);
-        assertEquals(owner.book.roster(), SwarmBook.open(store).orElseThrow().roster());
+        assertEquals(owner.book.roster(), LocalSwarmRecords.open(store).orElseThrow().roster());
         for (String damaged :
                 List.of("", "[]", text.substring(0, 99), text.replace("\"roster\" : \"", "\"roster\" : \"AAAA"))) {
             Files.writeString(SwarmFile.in(store), damaged);
             String said =
-                    assertThrows(IOException.class, () -> SwarmBook.open(store)).getMessage();
+                    assertThrows(IOException.class, () -> LocalSwarmRecords.open(store)).getMessage();
             assertTrue(said.contains("swarm.json cannot be used") && said.contains("Restore it"), said);
         }
     }
@@ -330,28 +330,28 @@ final class MembershipTest {
     @Test
     void aRemovalThatTheDiskHasRefusedIsSavedLater() throws IOException {
         Path store = directory.resolve("owner");
-        try (var _ = new WriteFaults(store, 0)) {
+        try (var _ = new WriteFaultInjector(store, 0)) {
             owner.book.models().put(ModelEntry.tombstone("gone", 1, ModelEntry.State.REMOVED));
         }
 
         owner.book.models().save();
 
         assertTrue(
-                SwarmBook.open(store).orElseThrow().models().list().find("gone").isPresent());
+                LocalSwarmRecords.open(store).orElseThrow().models().list().find("gone").isPresent());
     }
 
     /** The porch was off while the attic became an administrator and admitted the cellar, and knows only machines that are gone. */
     @Test
     void aMemberThatWasOffLearnsOfAdministratorsThatItNeverKnew() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
-        SwarmBook off = admit("porch", Right.COMPUTE);
+        LocalSwarmRecords off = admit("porch", Right.COMPUTE);
         new Administrator(owner.book).appoint("attic");
-        attic.await(SwarmBook::isAdministrator);
+        attic.await(LocalSwarmRecords::isAdministrator);
         Machine founder = owner;
         owner = attic;
         Machine cellar = join("cellar", Right.COMPUTE);
         new Administrator(attic.book).appoint("cellar");
-        cellar.await(SwarmBook::isAdministrator);
+        cellar.await(LocalSwarmRecords::isAdministrator);
         founder.peers.close().await();
         attic.peers.close().await();
         Machine porch = start(off, off.key());
@@ -365,7 +365,7 @@ final class MembershipTest {
     void noAdministratorIsAppointedWhileAMemberIsNotKnownToFollowThem() throws Exception {
         admit("attic", Right.COMPUTE);
         Files.delete(owner.book.folder().resolve("versions.json"));
-        SwarmBook upgraded = SwarmBook.open(directory.resolve("owner")).orElseThrow();
+        LocalSwarmRecords upgraded = LocalSwarmRecords.open(directory.resolve("owner")).orElseThrow();
         assertEquals(
                 List.of("attic"),
                 upgraded.toUpgrade().stream().map(Member::name).toList());
@@ -379,7 +379,7 @@ final class MembershipTest {
                 .secret();
     }
 
-    private static Predicate<SwarmBook> takes(String key) {
+    private static Predicate<LocalSwarmRecords> takes(String key) {
         return book -> book.people().all().withKey(key).isPresent();
     }
 
@@ -396,7 +396,7 @@ final class MembershipTest {
         Machine porch = start("porch");
         porch.peers.connect(attic.peers.contact()).await();
         porch.await(takes(anns));
-        SwarmBook restarted = SwarmBook.open(directory.resolve("porch")).orElseThrow();
+        LocalSwarmRecords restarted = LocalSwarmRecords.open(directory.resolve("porch")).orElseThrow();
         assertTrue(takes(anns).test(restarted));
         assertFalse(takes(bens).test(restarted));
         assertThrows(IllegalStateException.class, () -> add(attic, "Eve", true));
@@ -413,7 +413,7 @@ final class MembershipTest {
         Machine attic = join("attic", Right.COMPUTE);
         Machine cellar = join("cellar", Right.COMPUTE);
         new Administrator(owner.book).appoint("attic");
-        attic.await(SwarmBook::isAdministrator);
+        attic.await(LocalSwarmRecords::isAdministrator);
         String anns = add(attic, "Ann", true);
         owner.await(takes(anns));
         attic.peers.close().await();
@@ -428,7 +428,7 @@ final class MembershipTest {
     @Test
     void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
-        var exchange = new PersonLinks(attic.peers, attic.book, new OlderPeers(vertx.getOrCreateContext(), attic.book));
+        var exchange = new PersonLinks(attic.peers, attic.book, new LegacyRecordMessages(vertx.getOrCreateContext(), attic.book));
         var wish = new Local.RedeemLink(add(owner, "Ann", false), "iPhone");
         String key = exchange.redeem(wish).await().key();
         assertEquals(
@@ -452,7 +452,7 @@ final class MembershipTest {
 
         assertEquals(
                 42,
-                SwarmBook.open(directory.resolve("owner"))
+                LocalSwarmRecords.open(directory.resolve("owner"))
                         .orElseThrow()
                         .people()
                         .usage()
@@ -464,9 +464,9 @@ final class MembershipTest {
         Path store = directory.resolve("alone");
         new PeopleKeys(new SwarmStore(store).found(CHARTER, "alone").people())
                 .add("Ann", PeopleKeys.Rights.UNCHANGED, "", true);
-        PeopleBook anew = new SwarmStore(store).found(CHARTER, "alone").people();
+        PeopleRecord anew = new SwarmStore(store).found(CHARTER, "alone").people();
         assertEquals(List.of(false, true), List.of(anew.isOpen(), anew.hasHadPeople()));
         Files.writeString(store.resolve("people.json"), "{\"lists\": [");
-        assertTrue(SwarmBook.open(store).orElseThrow().people().hasHadPeople());
+        assertTrue(LocalSwarmRecords.open(store).orElseThrow().people().hasHadPeople());
     }
 }

@@ -24,7 +24,7 @@ final class MergeLawsTest {
     @TempDir
     private Path directory;
 
-    private SwarmBook member;
+    private LocalSwarmRecords member;
 
     static LongStream seeds() {
         long first = Long.getLong("shoal.seed", 1);
@@ -35,28 +35,28 @@ final class MergeLawsTest {
     @MethodSource("seeds")
     void eachMergeIsCommutativeAssociativeAndIdempotent(long seed) throws IOException {
         var random = new Random(seed);
-        SwarmBook a = Books.found(directory.resolve("desk"));
+        LocalSwarmRecords a = Books.found(directory.resolve("desk"));
         Books.addPerson(a, "p0");
-        SwarmBook laptop = Books.join(a, directory.resolve("laptop"), 1);
+        LocalSwarmRecords laptop = Books.join(a, directory.resolve("laptop"), 1);
         Books.admit(a, directory.resolve("guest"), 2);
         if (seed % 2 == 0) {
             Books.appoint(a, laptop);
         }
         member = Books.join(a, directory.resolve("attic"), 3);
-        SwarmBook b = Books.copy(a);
-        SwarmBook c = seed % 2 == 0 ? laptop : Books.copy(a);
+        LocalSwarmRecords b = Books.copy(a);
+        LocalSwarmRecords c = seed % 2 == 0 ? laptop : Books.copy(a);
         for (int step = 0; step < 30; step++) {
             change(List.of(a, b, c).get(random.nextInt(3)), random);
         }
 
-        SwarmBook all = hearing(a, b, c);
+        LocalSwarmRecords all = hearing(a, b, c);
         assertNotEquals(state(member), state(all));
         assertEquals(state(all), state(hearing(c, b, a)), "commutative");
         assertEquals(state(all), state(hearing(b, a, c)), "commutative");
         assertEquals(state(hearing(hearing(a, b), c)), state(hearing(a, hearing(b, c))), "associative");
         assertEquals(state(all), state(hearing(a, b, c, all, b, a)), "idempotent");
         assertEquals(state(all), state(Books.copy(all)), "all is saved");
-        for (SwarmBook each : List.of(a, b, c)) {
+        for (LocalSwarmRecords each : List.of(a, b, c)) {
             assertTrue(all.roster().removed().containsAll(each.roster().removed()));
             assertTrue(
                     all.people().all().removed().containsAll(each.people().all().removed()));
@@ -70,13 +70,13 @@ final class MergeLawsTest {
     @MethodSource("seeds")
     void soIsTheMergeOfCards(long seed) throws IOException {
         var random = new Random(seed);
-        SwarmBook desk = Books.found(directory.resolve("desk"));
-        CardBook cards = Books.join(desk, directory.resolve("attic"), 1).cards();
-        BinaryOperator<Map<NodeId, CardBook.Numbered>> merge =
-                (held, told) -> cards.merge(held, CardBook.offerOf(told), desk.self());
+        LocalSwarmRecords desk = Books.found(directory.resolve("desk"));
+        PageAddressBook cards = Books.join(desk, directory.resolve("attic"), 1).cards();
+        BinaryOperator<Map<NodeId, PageAddressBook.Numbered>> merge =
+                (held, told) -> cards.merge(held, PageAddressBook.offerOf(told), desk.self());
         var drawn = Stream.generate(() -> Map.of(
                         desk.machine(),
-                        new CardBook.Numbered(
+                        new PageAddressBook.Numbered(
                                 random.nextInt(2),
                                 new MemberOrder.Entrance("", random.nextInt(9), 0, 0, "", null, null, null))))
                 .iterator();
@@ -87,10 +87,10 @@ final class MergeLawsTest {
         assertEquals(merge.apply(merge.apply(a, b), c), merge.apply(a, merge.apply(b, c)));
         assertEquals(a, merge.apply(a, a));
         assertEquals(
-                Map.of(), cards.merge(Map.of(), CardBook.offerOf(a), cards.book.self()), "nobody speaks for another");
+                Map.of(), cards.merge(Map.of(), PageAddressBook.offerOf(a), cards.book.self()), "nobody speaks for another");
     }
 
-    private void change(SwarmBook at, Random random) throws IOException {
+    private void change(LocalSwarmRecords at, Random random) throws IOException {
         String name = "p" + random.nextInt(2);
         var keys = new PeopleKeys(at.people());
         at.clearings()
@@ -122,16 +122,16 @@ final class MergeLawsTest {
     }
 
     /** A fresh copy of the member, which hears these in their order. */
-    private SwarmBook hearing(SwarmBook... tellers) throws IOException {
-        SwarmBook copy = Books.copy(member);
-        for (SwarmBook teller : tellers) {
+    private LocalSwarmRecords hearing(LocalSwarmRecords... tellers) throws IOException {
+        LocalSwarmRecords copy = Books.copy(member);
+        for (LocalSwarmRecords teller : tellers) {
             copy.records()
                     .forEach((name, own) -> own.hear(teller.records().get(name).offer(copy.self()), teller.self()));
         }
         return copy;
     }
 
-    private static List<Object> state(SwarmBook book) {
+    private static List<Object> state(LocalSwarmRecords book) {
         return List.of(
                 book.roster(),
                 book.administrators(),

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.verticles.disk.WriteFaults;
+import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.peer.PeerRefusedException;
 
 /** Joining, following and leaving, with the disk failing at each write in turn. */
@@ -28,8 +28,8 @@ final class SwarmStoreTest {
     @TempDir
     private Path directory;
 
-    private SwarmBook desk;
-    private SwarmBook laptop;
+    private LocalSwarmRecords desk;
+    private LocalSwarmRecords laptop;
     private Frame.Admitted firstAnswer;
 
     private interface Step {
@@ -48,10 +48,10 @@ final class SwarmStoreTest {
     }
 
     /** A step that was cut short has lost nothing, and gives the same result when it is taken again. Returns the store after a whole one. */
-    private static SwarmStore atEachWrite(SwarmBook book, Step step, String expected) throws IOException {
+    private static SwarmStore atEachWrite(LocalSwarmRecords book, Step step, String expected) throws IOException {
         for (int writes = 0; ; writes++) {
             var store = new SwarmStore(Books.copy(book).store());
-            var disk = new WriteFaults(store.path(), writes);
+            var disk = new WriteFaultInjector(store.path(), writes);
             try (disk) {
                 step.take(store);
             } catch (IOException full) {
@@ -68,11 +68,11 @@ final class SwarmStoreTest {
     }
 
     private static String contents(SwarmStore store) throws IOException {
-        return SwarmBook.open(store.path()).map(Books::contents).orElse("no swarm");
+        return LocalSwarmRecords.open(store.path()).map(Books::contents).orElse("no swarm");
     }
 
-    private static SwarmBook open(SwarmStore store) throws IOException {
-        return SwarmBook.open(store.path()).orElseThrow();
+    private static LocalSwarmRecords open(SwarmStore store) throws IOException {
+        return LocalSwarmRecords.open(store.path()).orElseThrow();
     }
 
     @Test
@@ -97,7 +97,7 @@ final class SwarmStoreTest {
 
     @Test
     void anOwnSwarmComesBackUntilItIsForgotten() throws IOException {
-        SwarmBook club = Books.found(directory.resolve("club"));
+        LocalSwarmRecords club = Books.found(directory.resolve("club"));
         Frame.Admitted answer = Books.admit(club, desk.store(), 7);
         SwarmStore store = atEachWrite(desk, each -> each.admitted(club.machine(), answer), "");
         open(store).end();
@@ -118,10 +118,10 @@ final class SwarmStoreTest {
         Books.addPerson(desk, "Eve");
         Books.addModel(desk, "tutor");
         Books.removeModel(desk, "tales");
-        SwarmBook attic = Books.join(desk, directory.resolve("attic"), 2);
+        LocalSwarmRecords attic = Books.join(desk, directory.resolve("attic"), 2);
 
-        SwarmBook founder = open(atEachWrite(laptop, store -> store.foundSuccessor(Books.CHARTER), "Ann Ben tales"));
-        for (SwarmBook each : List.of(
+        LocalSwarmRecords founder = open(atEachWrite(laptop, store -> store.foundSuccessor(Books.CHARTER), "Ann Ben tales"));
+        for (LocalSwarmRecords each : List.of(
                 Books.join(founder, attic.store(), 3), founder, Books.join(founder, directory.resolve("new"), 4))) {
             assertEquals("Ben tutor", Books.contents(each));
             assertFalse(each.people().all().named("Ben").getFirst().mayManage());
@@ -135,7 +135,7 @@ final class SwarmStoreTest {
         Books.meet(desk, laptop);
         desk.end();
         assertEquals(Optional.empty(), new SwarmStore(desk.store()).resumable());
-        SwarmBook anew = Books.found(desk.store());
+        LocalSwarmRecords anew = Books.found(desk.store());
         assertEquals("tales", Books.contents(anew));
         assertThrows(
                 PeerRefusedException.class,
@@ -167,7 +167,7 @@ final class SwarmStoreTest {
     @Test
     void aBackupWithdrawsItsInvitationsOnceItKnowsThatItIsOne() throws IOException {
         new Administrator(desk).invite(Right.ASK, Duration.ofDays(1), 1, false);
-        SwarmBook backup = Books.copy(desk);
+        LocalSwarmRecords backup = Books.copy(desk);
         Books.meet(backup, laptop);
         assertFalse(backup.rosters.ledger().entries().getFirst().withdrawn());
         Books.meet(backup, Books.join(desk, directory.resolve("attic"), 2));
@@ -176,12 +176,12 @@ final class SwarmStoreTest {
 
     @Test
     void theNextSwarmCannotAskForTheRecordsOfTheLast() throws IOException {
-        SwarmBook club = Books.found(directory.resolve("club"));
-        SwarmBook moved = Books.join(club, laptop.store(), 7);
-        var asked = new HashMap<String, RecordNews.Told>();
+        LocalSwarmRecords club = Books.found(directory.resolve("club"));
+        LocalSwarmRecords moved = Books.join(club, laptop.store(), 7);
+        var asked = new HashMap<String, RecordUpdate.Told>();
         moved.records().keySet().stream()
                 .filter(name -> name.contains("/"))
-                .forEach(name -> asked.put(name, new RecordNews.Told(Hash256.ZERO, ByteBuffer.allocate(0))));
+                .forEach(name -> asked.put(name, new RecordUpdate.Told(Hash256.ZERO, ByteBuffer.allocate(0))));
         var exchange = new RecordExchange(null, moved);
         assertTrue(exchange.news(desk.self(), asked).hasOffers());
         assertFalse(exchange.news(club.self(), asked).hasOffers());

@@ -33,7 +33,7 @@ import shoal.codec.expert.ExpertSlots;
 import shoal.codec.holders.HolderTable;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.store.Arrival;
+import shoal.verticles.store.DownloadingFile;
 import shoal.verticles.store.StoredFile;
 
 /** The experts of one node: its stages' caches, which share its limit, and what it was told to hold. Safe for several threads. */
@@ -281,7 +281,7 @@ public final class NodeExperts {
             return null;
         }
         // Another copy may take the file's place in the store, and the store's word is then not about these bytes.
-        Arrival arrival = holders.store().arrival(wish.piecesRoot(), (_, _) -> {});
+        DownloadingFile arrival = holders.store().arrival(wish.piecesRoot(), (_, _) -> {});
         Presence presence = wish.here() != null && arrival.path().equals(wish.file()) ? arrival::holds : presence(wish);
         var source = new HolderSource(
                 holders, this, stored.metainfo(), whole, wish.layers(), new OwnDisk(reader, whole, presence));

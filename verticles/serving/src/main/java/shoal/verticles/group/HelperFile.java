@@ -30,7 +30,7 @@ import shoal.codec.group.Assignment;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.parts.PartCheck;
+import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -89,7 +89,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
         try {
             return stored().isEmpty()
                     ? Optional.empty()
-                    : Optional.of(PartCheck.beforeUse(around.store(), group.file(), part));
+                    : Optional.of(PartialFileVerifier.beforeUse(around.store(), group.file(), part));
         } catch (IOException failure) {
             throw new UncheckedIOException(failure.getMessage(), failure);
         }

@@ -29,7 +29,7 @@ import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderNetwork;
 import shoal.verticles.experts.HolderSource;
 import shoal.verticles.experts.NodeExperts;
-import shoal.verticles.parts.PartCheck;
+import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.store.StoredFile;
 
 /** Brings the experts that this node is to have of one file to its disk and its memory. Its methods block, and run one at a time. */
@@ -100,10 +100,10 @@ final class ShareKeeper {
 
     /** If it is not, its parts are fetched again. */
     private boolean isSound(StoredFile file) throws IOException {
-        boolean sound = PartCheck.beforeUse(network.store(), root, new Local.Part.Header())
+        boolean sound = PartialFileVerifier.beforeUse(network.store(), root, new Local.Part.Header())
                         .verified()
                         .containsAll(file.verified())
-                && PartCheck.beforeUse(network.store(), root, new Local.Part.Layers(layersOf(file)))
+                && PartialFileVerifier.beforeUse(network.store(), root, new Local.Part.Layers(layersOf(file)))
                         .verified()
                         .containsAll(file.verified());
         if (!sound) {

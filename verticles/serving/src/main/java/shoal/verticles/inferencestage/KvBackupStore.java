@@ -16,8 +16,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.prefix.KvStore;
-import shoal.bridge.internal.prefix.SpareBackups;
+import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
+import shoal.bridge.internal.prefix.SpareKvBackups;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
@@ -37,7 +37,7 @@ import shoal.codec.wire.Frame;
  * The memory of a spare's KV backups: whole pages, which a {@link KvBackupIndex} accounts for, and one snapshot of each sequence if the
  * stage needs any. The methods that take a stage are for the computing thread.
  */
-final class KvBackupStore implements SpareBackups, AutoCloseable {
+final class KvBackupStore implements SpareKvBackups, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KvBackupStore.class);
 
     private final long maxBytes;
@@ -279,9 +279,9 @@ final class KvBackupStore implements SpareBackups, AutoCloseable {
         long begun = System.nanoTime();
         List<KvBackupIndex.Run<Pages>> runs = shelf.pin(key, from, positions);
         try {
-            KvStore.copy(
+            KvPageCopyEndpoints.copy(
                     memory.shape(),
-                    KvStore.reader(runs.stream().map(run -> run.pages.pages()).toList()),
+                    KvPageCopyEndpoints.reader(runs.stream().map(run -> run.pages.pages()).toList()),
                     memory::copyFrom,
                     from,
                     positions,

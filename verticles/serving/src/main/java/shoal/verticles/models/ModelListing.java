@@ -11,7 +11,7 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Survey;
 import shoal.codec.models.SwarmModel;
-import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.ModelListRecord;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -20,7 +20,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class ModelListing {
     private ModelListing() {}
 
-    static String json(ModelBook book, Survey survey, boolean mayChange) {
+    static String json(ModelListRecord book, Survey survey, boolean mayChange) {
         ModelList list = survey.list();
         var rows = new LinkedHashMap<String, ObjectNode>();
         for (SwarmModel model : book.all()) {

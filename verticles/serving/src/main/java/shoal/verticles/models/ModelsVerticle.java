@@ -25,7 +25,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 
@@ -33,16 +33,16 @@ import shoal.verticles.store.ShardStore;
 public final class ModelsVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final SwarmBook book;
-    private final Host host;
+    private final LocalSwarmRecords book;
+    private final ModelsContext host;
     private final Set<String> origins;
-    private final Deliveries deliveries;
+    private final LayerPrefetcher deliveries;
     private final LongSupplier memoryBytes;
 
     private Runnable stopListening = () -> {};
-    private DiskSurveys disks;
-    private PullRuns pulls;
-    private DiskChores keeper;
+    private DiskReportCollector disks;
+    private PullDriver pulls;
+    private DiskReconcilerDriver keeper;
     private volatile boolean stopped;
 
     /** It reads the machine's notes, and so blocks. */
@@ -53,16 +53,16 @@ public final class ModelsVerticle extends VerticleBase {
             CommandBus bus,
             Profile profile,
             ShardStore store,
-            SwarmBook book,
+            LocalSwarmRecords book,
             LongSupplier memoryBytes)
             throws IOException {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
-        host = new Host(
-                book, bus, store, new ModelDisk(store, bus, book.models(), environment.variables()), environment);
+        host = new ModelsContext(
+                book, bus, store, new LocalModelFiles(store, bus, book.models(), environment.variables()), environment);
         origins = profile.api().allowedPullOrigins();
-        deliveries = new Deliveries(host, peers);
+        deliveries = new LayerPrefetcher(host, peers);
         this.memoryBytes = memoryBytes;
     }
 
@@ -70,13 +70,13 @@ public final class ModelsVerticle extends VerticleBase {
     public Future<?> start() {
         return vertx.executeBlocking(
                         () -> {
-                            disks = new DiskSurveys(
+                            disks = new DiskReportCollector(
                                     context, peers, bus, book, () -> keeper.report(memoryBytes.getAsLong()));
-                            pulls = new PullRuns(host, disks, origins);
+                            pulls = new PullDriver(host, disks, origins);
                             return true;
                         },
                         false)
-                .onSuccess(_ -> keeper = new DiskChores(context, host, pulls, this::addToList))
+                .onSuccess(_ -> keeper = new DiskReconcilerDriver(context, host, pulls, this::addToList))
                 .compose(_ -> vertx.executeBlocking(Executors.callable(() -> pulls.resume(deliveries)), false))
                 .onSuccess(_ -> listen());
     }
@@ -87,8 +87,8 @@ public final class ModelsVerticle extends VerticleBase {
                 Frame.Delivery.class::isInstance,
                 stream -> stream.onFrame(frame -> onThread(() -> deliveries.answer(stream.peer(), Delivery.of(frame)))
                         .onSuccess(answer -> stream.send(answer.toFrame()).onSuccess(_ -> stream.end()))
-                        .onFailure(failure -> stream.refuse(CommandException.codeOf(failure), Host.reason(failure)))));
-        var changes = new ModelChanges(host, disks, pulls, keeper, deliveries);
+                        .onFailure(failure -> stream.refuse(CommandException.codeOf(failure), ModelsContext.reason(failure)))));
+        var changes = new ModelChangeHandler(host, disks, pulls, keeper, deliveries);
         bus.answerLocally(
                 BusAddresses.CHANGE_MODELS,
                 order -> onThread(() -> {
@@ -109,12 +109,12 @@ public final class ModelsVerticle extends VerticleBase {
                         : Future.succeededFuture(Map.<NodeId, List<LayerRange>>of()));
         bus.listen(BusAddresses.FETCH_BEGUN, news -> vertx.executeBlocking(() -> keeper.reclaim(news.piecesRoot())));
         bus.listen(BusAddresses.FILE_SEEDED, _ -> changed(false));
-        var supplies = new Supplies(host, peers, disks);
+        var supplies = new ModelAvailabilityCheck(host, peers, disks);
         bus.answerLocally(BusAddresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
         bus.answerLocally(
                 BusAddresses.COPIES,
                 all -> onThread(
-                        () -> ModelCopies.of(book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
+                        () -> ModelReplicationReport.of(book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
         bus.listen(BusAddresses.FILE_GONE, _ -> {
             keeper.fileChanged();
             changed(true);
@@ -134,7 +134,7 @@ public final class ModelsVerticle extends VerticleBase {
     }
 
     private boolean isSafe(Survey some) {
-        return ModelCopies.of(book.models(), some).stream()
+        return ModelReplicationReport.of(book.models(), some).stream()
                 .allMatch(model -> model.whole()
                         && model.lostWith().isEmpty()
                         && model.trouble().isEmpty());
@@ -146,15 +146,15 @@ public final class ModelsVerticle extends VerticleBase {
     }
 
     private boolean addToList() throws IOException {
-        return listBrought() & new OlderOwner(host, peers).listModels();
+        return listBrought() & new LegacyModelList(host, peers).listModels();
     }
 
     /** Returns false while no other member has told which names are taken. */
     private boolean listBrought() throws IOException {
-        var change = new SwarmChange(book.store());
+        var change = new SwarmSwitchMigration(book.store());
         if (book.isOwner()
                 || !book.right().includes(ModelList.TO_CHANGE)
-                || SwarmChange.toBring(book).isEmpty()) {
+                || SwarmSwitchMigration.toBring(book).isEmpty()) {
             return true;
         }
         if (disks.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {
@@ -173,7 +173,7 @@ public final class ModelsVerticle extends VerticleBase {
             } catch (Exception | Error failure) {
                 if (!stopped) {
                     context.runOnContext(_ ->
-                            result.fail(new CommandException(CommandException.codeOf(failure), Host.reason(failure))));
+                            result.fail(new CommandException(CommandException.codeOf(failure), ModelsContext.reason(failure))));
                 }
             }
         });

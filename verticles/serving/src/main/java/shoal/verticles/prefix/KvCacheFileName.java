@@ -3,7 +3,7 @@ package shoal.verticles.prefix;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import shoal.codec.prefix.PrefixHeader;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.membership.CacheOwners;
 
 /**
@@ -39,6 +39,6 @@ record KvCacheFileName(KvCacheOwner owner, boolean isMirror, int first) {
                 owner.generation(),
                 isMirror ? "mirror" : "first",
                 Integer.toString(first),
-                header.layers() + CacheFolder.KEPT);
+                header.layers() + KvCacheFolder.KEPT);
     }
 }

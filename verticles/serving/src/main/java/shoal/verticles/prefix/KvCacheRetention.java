@@ -20,10 +20,10 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.CacheOwners;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
@@ -36,7 +36,7 @@ public final class KvCacheRetention {
     private static final Logger LOG = LoggerFactory.getLogger(KvCacheRetention.class);
     private static final long SWEEP_SECONDS = 60;
 
-    private final @Nullable SwarmBook book;
+    private final @Nullable LocalSwarmRecords book;
     private final Profile profile;
     private final MachineKvRetentionPolicy rules;
     private final PrefixStore store;
@@ -50,7 +50,7 @@ public final class KvCacheRetention {
     public KvCacheRetention(
             Environment environment,
             Profile profile,
-            @Nullable SwarmBook book,
+            @Nullable LocalSwarmRecords book,
             ShardStore files,
             Supplier<List<Local.LoadedShard>> loaded,
             ToIntFunction<Local.LoadedShard> contextLength) {
@@ -62,7 +62,7 @@ public final class KvCacheRetention {
                 profile.prefix().madeDirectory() instanceof String made
                         ? environment.path(made)
                         : environment.defaultStore().root().resolve(PrefixStore.MADE_DIRECTORY),
-                files.root().resolve(CacheFolder.NAME),
+                files.root().resolve(KvCacheFolder.NAME),
                 profile.prefix(),
                 rules,
                 LOG::warn);

@@ -30,16 +30,16 @@ import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.disk.BusyFiles;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.membership.CacheOwners;
 import shoal.verticles.prefix.PrefixStore.Entry;
-import shoal.verticles.store.CacheSpace;
+import shoal.verticles.store.KvDiskQuota;
 
 /**
  * Decides which conversations' files a node admits, evicts and deletes. Blocking. Its monitor guards the files' names, and is never held
  * while a file's content is written.
  */
-final class KvDiskCache implements CacheSpace.Caches {
+final class KvDiskCache implements KvDiskQuota.Caches {
     /** The automatic quota has this part of the available disk for earlier conversations. */
     private static final int DISK_SHARE = 10;
 
@@ -92,7 +92,7 @@ final class KvDiskCache implements CacheSpace.Caches {
     }
 
     Path temporary(String ending) throws IOException {
-        return CacheFolder.create(folder.directory()).resolve(UUID.randomUUID() + ending);
+        return KvCacheFolder.create(folder.directory()).resolve(UUID.randomUUID() + ending);
     }
 
     KvCacheOwner owner(@Nullable String scope) {
@@ -228,8 +228,8 @@ final class KvDiskCache implements CacheSpace.Caches {
                 .toList();
         boolean isMirror = wish.purpose == Purpose.MIRROR
                 && replaced.stream().allMatch(older -> older.label().isMirror());
-        CacheFolder.create(folder.directory());
-        CacheFolder.restrict(file.path());
+        KvCacheFolder.create(folder.directory());
+        KvCacheFolder.restrict(file.path());
         delete(replaced);
         Path place = folder.mark(file, new KvCacheFileName(wish.owner, isMirror, first), nextUse());
         heldBytes += file.size();
@@ -286,10 +286,10 @@ final class KvDiskCache implements CacheSpace.Caches {
                 evictTo(quota);
             }
             if (heldBytes > 0) {
-                CacheFolder.create(folder.directory());
+                KvCacheFolder.create(folder.directory());
             }
             // A file that this account cannot read is no entry, but its name tells its owner.
-            CacheFolder.deleteKept(folder.directory(), name -> {
+            KvCacheFolder.deleteKept(folder.directory(), name -> {
                 KvCacheFileName label = KvCacheFileName.of(name);
                 return !label.equals(KvCacheFileName.NONE) && !label.owner().isValid(owners);
             });

@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.prefix.KvStore;
-import shoal.bridge.internal.prefix.SpareBackups;
+import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
+import shoal.bridge.internal.prefix.SpareKvBackups;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.prefix.PrefixStates;
@@ -44,7 +44,7 @@ final class KvMirrorWriter {
     }
 
     /** Completes when the disk has all that the backup will give. */
-    Future<?> mirror(KvMessage.MirrorBackup wish, SpareBackups backups, KvCacheOwner owner, KvProgressReporter progress) {
+    Future<?> mirror(KvMessage.MirrorBackup wish, SpareKvBackups backups, KvCacheOwner owner, KvProgressReporter progress) {
         var mirror = new Mirror(wish, backups, owner, progress);
         if (!wish.writes()) {
             return worker.executeBlocking(mirror::stored, false);
@@ -83,7 +83,7 @@ final class KvMirrorWriter {
 
     /** Its methods run on the worker. */
     private final class Mirror {
-        private final SpareBackups backups;
+        private final SpareKvBackups backups;
         private final KvCacheOwner owner;
         private final KvProgressReporter progress;
         private final KvBackupIndex.Key key;
@@ -93,7 +93,7 @@ final class KvMirrorWriter {
         private long arrivedBytes;
         private boolean isUnderWay;
 
-        Mirror(KvMessage.MirrorBackup wish, SpareBackups backups, KvCacheOwner owner, KvProgressReporter progress) {
+        Mirror(KvMessage.MirrorBackup wish, SpareKvBackups backups, KvCacheOwner owner, KvProgressReporter progress) {
             this.backups = backups;
             this.owner = owner;
             this.progress = progress;
@@ -172,8 +172,8 @@ final class KvMirrorWriter {
                     pages.upTo(to),
                     owner,
                     true,
-                    file -> KvStore.copy(
-                            shape, KvStore.reader(runs), file.pagesFrom(from), from, to, _ -> progress.advanced()));
+                    file -> KvPageCopyEndpoints.copy(
+                            shape, KvPageCopyEndpoints.reader(runs), file.pagesFrom(from), from, to, _ -> progress.advanced()));
             LOG.info(
                     "layers {}: another node's prefix of {} tokens has its second copy here, from its KV backup",
                     layers,

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.prefix.PageBuffer;
+import shoal.bridge.internal.prefix.KvPageBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.model.Stage;
@@ -49,7 +49,7 @@ final class KvPageTransferHandler {
             @Nullable Copy copy,
             long expiry) {}
 
-    private record Copy(PageBuffer buffer, Arena arena) {}
+    private record Copy(KvPageBuffer buffer, Arena arena) {}
 
     /** What a node has already of the pages that it appends. */
     interface Held {
@@ -64,13 +64,13 @@ final class KvPageTransferHandler {
         this.workers = workers;
     }
 
-    private PageBuffer buffer(StageSessions sessions, PageMessage.Span span, Arena arena) {
+    private KvPageBuffer buffer(StageSessions sessions, PageMessage.Span span, Arena arena) {
         Stage stage = sessions.shared().stage();
         CacheShape shape = stage.layout()
                 .in(stage.cacheFormat())
                 .cache(stage.range(), stage.cacheFormat().type());
         Bounds.requireRange("bytes of pages", (span.to() - span.from()) * shape.bytesPerPosition(), 0, MOST_BYTES);
-        return new PageBuffer(shape, stage.range(), span, arena);
+        return new KvPageBuffer(shape, stage.range(), span, arena);
     }
 
     Future<PageMessage> offer(PageMessage.Offer wish, StageSessions stage) {
@@ -85,7 +85,7 @@ final class KvPageTransferHandler {
         Arena arena = Arena.ofShared();
         return workers.executeBlocking(
                         () -> {
-                            PageBuffer buffer = buffer(stage, wish.span(), arena);
+                            KvPageBuffer buffer = buffer(stage, wish.span(), arena);
                             buffer.pages(own); // This allocates them outside the stage's turn.
                             stage.read(wish.place().session(), buffer::copyOut);
                             return new Copy(buffer, arena);
@@ -173,7 +173,7 @@ final class KvPageTransferHandler {
         Arena arena = Arena.ofShared();
         return workers.executeBlocking(
                         () -> {
-                            PageBuffer buffer = buffer(stage, wish.span(), arena);
+                            KvPageBuffer buffer = buffer(stage, wish.span(), arena);
                             wish.sources().stream()
                                     .filter(source -> !isHere(source))
                                     .forEach(source ->
@@ -201,15 +201,15 @@ final class KvPageTransferHandler {
 
     /** A node's stages have one thread, so the neighbours' sequences stay as they are during this stage's turn. */
     private static void appendInTurn(
-            PageMessage.Append wish, StageSessions stage, PageBuffer buffer, List<Offered> local) {
+            PageMessage.Append wish, StageSessions stage, KvPageBuffer buffer, List<Offered> local) {
         stage.append(wish.place().session(), wish.span().from(), memory -> {
-            var neighbours = new ArrayList<PageBuffer.Neighbour>();
+            var neighbours = new ArrayList<KvPageBuffer.Neighbour>();
             for (Offered offered : local) {
                 LayerRange layers = offered.stage().shared().stage().range();
                 offered.stage()
                         .read(
                                 offered.wish().place().session(),
-                                theirs -> neighbours.add(new PageBuffer.Neighbour(layers, theirs)));
+                                theirs -> neighbours.add(new KvPageBuffer.Neighbour(layers, theirs)));
             }
             if (stage.isSection() && memory.length() == 0) {
                 neighbours.forEach(neighbour -> buffer.moveInto(neighbour, memory));
@@ -224,7 +224,7 @@ final class KvPageTransferHandler {
 
     /** Gives the bytes a second that the link has carried; 0 for a rest, which may be too short to tell. */
     private Future<Long> take(
-            PageMessage.Source source, PageMessage.Span span, int from, PageBuffer buffer, Runnable advanced) {
+            PageMessage.Source source, PageMessage.Span span, int from, KvPageBuffer buffer, Runnable advanced) {
         List<MemorySegment> into = buffer.bytes(source.layers(), from);
         var missing = new ArrayDeque<>(pieces(into));
         return peers.connect(source.node())

@@ -25,7 +25,7 @@ interface KvRetentionPolicy {
         return 0;
     }
 
-    /** As {@link shoal.verticles.store.CacheSpace#limitBytes}. It takes the lock of the models' store. */
+    /** As {@link shoal.verticles.store.KvDiskQuota#limitBytes}. It takes the lock of the models' store. */
     default long diskBytes() {
         return Long.MAX_VALUE;
     }

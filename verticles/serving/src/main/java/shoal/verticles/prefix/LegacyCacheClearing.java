@@ -16,7 +16,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
@@ -28,10 +28,10 @@ final class LegacyCacheClearing {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final PeerNetwork peers;
-    private final @Nullable SwarmBook book;
+    private final @Nullable LocalSwarmRecords book;
     private final Map<NodeId, Set<Hash256>> owed = new ConcurrentHashMap<>();
 
-    LegacyCacheClearing(PeerNetwork peers, @Nullable SwarmBook book) {
+    LegacyCacheClearing(PeerNetwork peers, @Nullable LocalSwarmRecords book) {
         this.peers = peers;
         this.book = book;
     }

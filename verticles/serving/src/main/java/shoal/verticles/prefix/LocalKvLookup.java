@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.prefix.KvStore;
-import shoal.bridge.internal.prefix.SpareBackups;
+import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
+import shoal.bridge.internal.prefix.SpareKvBackups;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.codec.base.LayerRange;
 import shoal.codec.internal.prefix.KvBackupIndex;
@@ -17,7 +17,7 @@ import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.StateKind;
 
 /** Finds a seed's pages in this node's KV backups and on its disk. Blocking. */
-record LocalKvLookup(KvMessage.Seed seed, StateKind kind, SpareBackups backups, PrefixStore files)
+record LocalKvLookup(KvMessage.Seed seed, StateKind kind, SpareKvBackups backups, PrefixStore files)
         implements KvPageTransferHandler.Held {
     private static final Logger LOG = LoggerFactory.getLogger(LocalKvLookup.class);
 
@@ -52,7 +52,7 @@ record LocalKvLookup(KvMessage.Seed seed, StateKind kind, SpareBackups backups, 
     }
 
     private int fromBackup(KvBackupIndex.Key key, LayerRange layers, KeyValuePages pages, int from) throws IOException {
-        var runs = new ArrayList<KvBackupIndex.Run<SpareBackups.Pages>>();
+        var runs = new ArrayList<KvBackupIndex.Run<SpareKvBackups.Pages>>();
         int end = backups.with(shelf -> {
             int reached = shelf.continuation(key, from, pages.first() + pages.positions());
             if (reached > from) {
@@ -69,7 +69,7 @@ record LocalKvLookup(KvMessage.Seed seed, StateKind kind, SpareBackups backups, 
             if (!cut.stream().allMatch(run -> run.shape().equals(pages.shape()))) {
                 return from;
             }
-            KvStore.reader(cut).read(pages);
+            KvPageCopyEndpoints.reader(cut).read(pages);
             return end;
         } finally {
             backups.change(shelf -> shelf.unpin(runs));

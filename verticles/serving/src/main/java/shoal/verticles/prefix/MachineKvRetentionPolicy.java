@@ -18,13 +18,13 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.Local;
 import shoal.verticles.membership.CacheOwners;
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.store.CacheSpace;
+import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.store.KvDiskQuota;
 
 /** The rules that follow from a swarm's records, and from a machine's disk and loaded layers. */
 final class MachineKvRetentionPolicy implements KvRetentionPolicy {
-    private final @Nullable SwarmBook book;
-    private final CacheSpace space;
+    private final @Nullable LocalSwarmRecords book;
+    private final KvDiskQuota space;
     private final Supplier<List<Local.LoadedShard>> loaded;
     private final ToIntFunction<Local.LoadedShard> contextLength;
     private final Set<Hash256> everListed = ConcurrentHashMap.newKeySet();
@@ -35,8 +35,8 @@ final class MachineKvRetentionPolicy implements KvRetentionPolicy {
 
     /** @param book null for a role, which has no records */
     MachineKvRetentionPolicy(
-            @Nullable SwarmBook book,
-            CacheSpace space,
+            @Nullable LocalSwarmRecords book,
+            KvDiskQuota space,
             Supplier<List<Local.LoadedShard>> loaded,
             ToIntFunction<Local.LoadedShard> contextLength) {
         this.book = book;

@@ -41,7 +41,7 @@ import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.config.Profile;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.store.FileWriter;
 import shoal.verticles.store.StoredFile;
 
@@ -87,17 +87,17 @@ public final class PrefixStore {
 
     PrefixStore(Path made, Path kept, Profile.Prefix settings, KvRetentionPolicy rules, Consumer<String> warn) {
         this.made = new PrefixFolder(made, MADE, warn);
-        this.kept = new KvDiskCache(new PrefixFolder(kept, CacheFolder.KEPT, warn), settings, rules);
+        this.kept = new KvDiskCache(new PrefixFolder(kept, KvCacheFolder.KEPT, warn), settings, rules);
     }
 
-    /** The files in a node's {@link CacheFolder}. */
+    /** The files in a node's {@link KvCacheFolder}. */
     public static List<Entry> keptIn(Path folder, Consumer<String> warn) throws IOException {
-        return new PrefixFolder(folder, CacheFolder.KEPT, warn).entries();
+        return new PrefixFolder(folder, KvCacheFolder.KEPT, warn).entries();
     }
 
     /** Deletes the files there that may be of any swarm, since an earlier version has written them. */
     public static void deleteUnowned(Path folder) throws IOException {
-        CacheFolder.deleteKept(folder, name -> KvCacheFileName.of(name).isUnowned());
+        KvCacheFolder.deleteKept(folder, name -> KvCacheFileName.of(name).isUnowned());
     }
 
     /** All files with a sound header and size. Damaged ones are dropped on the way. */

@@ -11,7 +11,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.gguf.GgufReader;
 import shoal.verticles.bus.Local;
-import shoal.verticles.store.Arrival;
+import shoal.verticles.store.DownloadingFile;
 
 /** A shard that is opened while it is fetched: layer by layer, as its pieces are verified. Safe for several threads. */
 final class DownloadingShard implements Local.Coming {
@@ -27,7 +27,7 @@ final class DownloadingShard implements Local.Coming {
     final ShardProgressReporter reports = new ShardProgressReporter();
 
     private volatile @Nullable Hash256 root;
-    private volatile @Nullable Arrival arrival;
+    private volatile @Nullable DownloadingFile arrival;
     private volatile @Nullable Integer layersReady;
     private volatile String failure = "";
 
@@ -52,7 +52,7 @@ final class DownloadingShard implements Local.Coming {
     }
 
     /** With this it is waited for bytes of the file. */
-    void awaitWith(Arrival begun) {
+    void awaitWith(DownloadingFile begun) {
         arrival = begun;
         if (!failure.isEmpty()) {
             begun.fail(failure);
@@ -61,14 +61,14 @@ final class DownloadingShard implements Local.Coming {
 
     /** Whether the file has become whole, or another has taken its place: then it is opened where it lies. */
     boolean isOver() {
-        Arrival known = arrival;
+        DownloadingFile known = arrival;
         return known != null && known.isOver();
     }
 
     /** The rest won't come. */
     void fail(String reason) {
         failure = reason;
-        Arrival known = arrival;
+        DownloadingFile known = arrival;
         if (known != null) {
             known.fail(reason);
         }
@@ -79,8 +79,8 @@ final class DownloadingShard implements Local.Coming {
         return layersReady;
     }
 
-    private Arrival arrival() {
-        Arrival known = arrival;
+    private DownloadingFile arrival() {
+        DownloadingFile known = arrival;
         if (known == null) {
             throw new IllegalStateException(name + " has not begun to come");
         }
@@ -93,7 +93,7 @@ final class DownloadingShard implements Local.Coming {
 
     /** Waits until the model's header is here. @throws IOException in one line if it won't come */
     void awaitHeader() throws IOException, InterruptedException {
-        Arrival coming = arrival();
+        DownloadingFile coming = arrival();
         long needed = Math.min(coming.size(), FIRST_BYTES);
         while (true) {
             coming.await(0, needed);

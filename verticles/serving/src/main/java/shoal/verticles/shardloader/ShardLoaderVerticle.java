@@ -46,11 +46,11 @@ import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.experts.NodeExperts;
-import shoal.verticles.hub.ModelLibraries;
-import shoal.verticles.parts.PartCheck;
+import shoal.verticles.hub.ExternalModelScanner;
+import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.GgufListing;
-import shoal.verticles.store.LookIn;
+import shoal.verticles.store.LocalFileFinder;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -428,7 +428,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     : file.piecesRoot().equals(hash)
                             || file.metainfo().infoHash().hash().equals(hash);
             if (wanted) {
-                StoredFile sound = PartCheck.beforeUse(store, file.piecesRoot(), partOf(command))
+                StoredFile sound = PartialFileVerifier.beforeUse(store, file.piecesRoot(), partOf(command))
                         .named(file.metainfo());
                 if (sound.isWhole() || holds(sound, command.layers())) {
                     return sound;
@@ -437,7 +437,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         return hash == null
                 ? null
-                : new LookIn(store, profile.store().lookInPaths(), ModelLibraries.allowedBy(environment, profile))
+                : new LocalFileFinder(store, profile.store().lookInPaths(), ExternalModelScanner.allowedBy(environment, profile))
                         .joinedSet(name, hash);
     }
 

@@ -1,12 +1,12 @@
 package shoal.verticles.inferencestage;
 
-import shoal.bridge.internal.prefix.SpareBackups;
+import shoal.bridge.internal.prefix.SpareKvBackups;
 
 /** Gives the tests of other packages a spare's real store. */
 public final class EmptyBackups {
     private EmptyBackups() {}
 
-    public static SpareBackups of(long maxBytes) {
+    public static SpareKvBackups of(long maxBytes) {
         return new KvBackupStore(maxBytes);
     }
 }

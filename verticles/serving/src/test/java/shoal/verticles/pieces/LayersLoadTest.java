@@ -47,7 +47,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
-import shoal.verticles.disk.WrittenFiles;
+import shoal.verticles.disk.FileOwnership;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageRegistry;
@@ -300,7 +300,7 @@ class LayersLoadTest {
         int quota = bytes.length / 2;
         Path old = directory.resolve("node/shards/old.gguf");
         Peer.write(old, new byte[quota]);
-        new WrittenFiles(directory.resolve("node/written"))
+        new FileOwnership(directory.resolve("node/written"))
                 .mark(
                         old,
                         new FileHasher(BlockHasher.plain())

@@ -64,7 +64,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.FileWriter;
@@ -86,7 +86,7 @@ final class KvDiskCacheTest {
     private Stage stage;
     private SequenceMemory memory;
     private ShardStore models;
-    private SwarmBook book;
+    private LocalSwarmRecords book;
     private MachineKvRetentionPolicy rules;
     private PrefixStore shelf;
     private List<LayerRange> loaded = List.of(FRONT);
@@ -332,9 +332,9 @@ final class KvDiskCacheTest {
     @Test
     void aMachineThatNeverStandsByKeepsOnlyTheLayersThatItIsGiven() throws IOException {
         Path laptop = directory.resolve("laptop");
-        Identity owner = SwarmBook.machineKey(directory);
+        Identity owner = LocalSwarmRecords.machineKey(directory);
         var member =
-                new Member(1, SwarmBook.machineKey(laptop).nodeId(), "laptop", Right.COMPUTE, false, false, List.of());
+                new Member(1, LocalSwarmRecords.machineKey(laptop).nodeId(), "laptop", Right.COMPUTE, false, false, List.of());
         var roster = new SwarmRecords(book.roster().with(member).sign(owner), List.of());
         book = new SwarmStore(laptop)
                 .admitted(

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.internal.prefix.PageBuffer;
-import shoal.bridge.internal.prefix.SpareBackups;
+import shoal.bridge.internal.prefix.KvPageBuffer;
+import shoal.bridge.internal.prefix.SpareKvBackups;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
@@ -144,8 +144,8 @@ class TravellingPagesTest {
         }
     }
 
-    private PageBuffer buffer(Stage stage, SequenceMemory memory, int from, int to) {
-        return new PageBuffer(memory.shape(), stage.range(), new PageMessage.Span(from, to, List.of(to)), arena);
+    private KvPageBuffer buffer(Stage stage, SequenceMemory memory, int from, int to) {
+        return new KvPageBuffer(memory.shape(), stage.range(), new PageMessage.Span(from, to, List.of(to)), arena);
     }
 
     /** @param inPlace the sections that run on the answering node */
@@ -154,17 +154,17 @@ class TravellingPagesTest {
                 Stage rest = open(new LayerRange(1, whole.range().last()));
                 SequenceMemory answering = whole.openSequence()) {
             read(whole, answering, 32);
-            var stage = new PageBuffer.Neighbour(whole.range(), answering);
-            var sections = new ArrayList<PageBuffer.Neighbour>();
+            var stage = new KvPageBuffer.Neighbour(whole.range(), answering);
+            var sections = new ArrayList<KvPageBuffer.Neighbour>();
             List<Stage> both = List.of(first, rest);
             for (Stage section : both) {
                 SequenceMemory memory = section.openSequence();
-                PageBuffer seed = buffer(section, memory, 0, 32);
+                KvPageBuffer seed = buffer(section, memory, 0, 32);
                 if (inPlace.contains(sections.size())) {
                     seed.moveInto(stage, memory);
                 }
                 seed.appendTo(memory, List.of(stage));
-                sections.add(new PageBuffer.Neighbour(section.range(), memory));
+                sections.add(new KvPageBuffer.Neighbour(section.range(), memory));
             }
             // The last chunk is never appended, as after a failure.
             for (int from = 32; from < 80; from += 16) {
@@ -237,11 +237,11 @@ class TravellingPagesTest {
         var key = new KvBackupIndex.Key(new KvBackupSource(1, whole.range(), node), 1);
         KeyValuePages run = buffer(whole, memory, 32, 48).pages(whole.range());
         memory.copyTo(run);
-        SpareBackups backups = EmptyBackups.of(1);
+        SpareKvBackups backups = EmptyBackups.of(1);
         backups.change(shelf -> {
             shelf.begin(key, 0, 0, new KvBackupIndex.Line(_ -> {}, 16));
             shelf.stored(key, 32, 80);
-            shelf.add(key, 32, 48, 1, () -> new SpareBackups.Pages(run, arena));
+            shelf.add(key, 32, 48, 1, () -> new SpareKvBackups.Pages(run, arena));
         });
         var append = new PageMessage.Append(
                 new PrefixMessage.Place(2, 0, 1),
@@ -253,8 +253,8 @@ class TravellingPagesTest {
         var own = new LocalKvLookup(
                 new KvMessage.Seed(subject, List.of(key, key), append), subject.kind("f16"), backups, disk);
 
-        PageBuffer offered = buffer(whole, memory, 0, 80);
-        PageBuffer seed = buffer(whole, memory, 0, 80);
+        KvPageBuffer offered = buffer(whole, memory, 0, 80);
+        KvPageBuffer seed = buffer(whole, memory, 0, 80);
         offered.copyOut(memory);
         for (PageMessage.Source source : append.sources()) {
             assertEquals(48, own.fill(source, seed.pages(source.layers())));

@@ -27,8 +27,8 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.StateMachineDriver;
-import shoal.verticles.hub.TorrentChoice;
-import shoal.verticles.store.Confirmation;
+import shoal.verticles.hub.TorrentModelSelector;
+import shoal.verticles.store.V1TorrentUpgrade;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
@@ -120,7 +120,7 @@ final class LinkOpening {
 
     private void describeFiles() {
         TorrentInfo info = Objects.requireNonNull(swarm.link().info());
-        onWorker(() -> TorrentChoice.of(link, info, folder != null))
+        onWorker(() -> TorrentModelSelector.of(link, info, folder != null))
                 .compose(files -> Future.all(files.stream()
                         .map(file -> describe(info, file, file == files.getFirst()))
                         .toList()))
@@ -195,7 +195,7 @@ final class LinkOpening {
             return Optional.empty();
         }
         Metainfo provisional = Metainfo.provisional(info, file, expected);
-        here = place == null ? Optional.empty() : Confirmation.adoptIfSame(store, provisional, place);
+        here = place == null ? Optional.empty() : V1TorrentUpgrade.adoptIfSame(store, provisional, place);
         here = here.isPresent() ? here : store.torrents().rootOf(provisional).flatMap(store::find);
         if (here.isPresent()) {
             return here.map(StoredFile::metainfo);

@@ -59,7 +59,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.KnownTorrents;
+import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.store.StoredFile;
 
 /** Real sockets and stores, with clients that misbehave. TorrentClientsIT has the clients that people use. */
@@ -72,13 +72,13 @@ class TorrentVerticleTest {
     private final CapturedLog log = closing(new CapturedLog());
     private Path file;
     private Metainfo metainfo;
-    private KnownTorrents.Variants torrents;
+    private TorrentMetadataCache.Variants torrents;
 
     @BeforeEach
     void makeTheFile() throws IOException {
         file = Files.write(directory.resolve("model.bin"), bytes);
         metainfo = new FileHasher(BlockHasher.plain()).hash(file);
-        torrents = KnownTorrents.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()));
+        torrents = TorrentMetadataCache.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()));
     }
 
     @AfterEach
@@ -262,7 +262,7 @@ class TorrentVerticleTest {
         TorrentNode seeder = closing(
                 new TorrentNode(directory.resolve("seeder"), List.of(pulled, file), List.of(), "torrent.public=true"));
         await(seeder.bus.ask(BusAddresses.LINK_OF, metainfo.piecesRoot()));
-        TorrentLink link = KnownTorrents.Variants.of(unnamed, FileHasher.sha1s(pulled, unnamed.pieces()))
+        TorrentLink link = TorrentMetadataCache.Variants.of(unnamed, FileHasher.sha1s(pulled, unnamed.pieces()))
                 .hybrid();
 
         assertTrue(failure(() -> await(seeder.bus.ask(BusAddresses.LINK_OF, unnamed.piecesRoot())))

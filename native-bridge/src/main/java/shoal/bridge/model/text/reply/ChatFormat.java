@@ -28,7 +28,7 @@ public final class ChatFormat {
     private static final int PROMPT_END = 128;
 
     /** @param markerTokens the control tokens that occur in the form's markers, with their texts */
-    private record Dialect(ReplyForm form, ToolPrompt prompt, Map<Integer, String> markerTokens) {}
+    private record Dialect(ReplySyntax form, ToolPrompt prompt, Map<Integer, String> markerTokens) {}
 
     private final ChatEncoder encoder;
     private final Tokenizer tokenizer;
@@ -48,17 +48,17 @@ public final class ChatFormat {
     }
 
     private static Dialect probe(ChatTemplate template, Tokenizer tokenizer) {
-        var samples = new Samples(template);
-        var turns = new TurnProbe(
+        var samples = new ProbeConversations(template);
+        var turns = new AssistantTurnProbe(
                 samples,
                 tokenizer.endOfGeneration().stream()
                         .map(id -> text(tokenizer, id))
                         .filter(text -> !text.isBlank())
                         .toList());
-        var calls = new CallProbe(samples, turns);
-        Optional<CallForm> rendered = calls.form();
-        Optional<CallForm> described = KnownForms.calls(template.source());
-        ReplyForm form = turns.form(rendered.or(() -> described).orElse(KnownForms.GENERIC));
+        var calls = new ToolCallSyntaxProbe(samples, turns);
+        Optional<ToolCallSyntax> rendered = calls.form();
+        Optional<ToolCallSyntax> described = KnownReplySyntaxes.calls(template.source());
+        ReplySyntax form = turns.form(rendered.or(() -> described).orElse(KnownReplySyntaxes.GENERIC));
         boolean writesCalls = rendered.isPresent() || described.isEmpty() && calls.showsArguments();
 
         String markup =
@@ -83,7 +83,7 @@ public final class ChatFormat {
     private Dialect dialect(boolean hasTools) {
         Dialect known = hasTools ? withTools : plain;
         if (known == null) {
-            ChatTemplate chosen = template().forTools(Samples.TOOLS);
+            ChatTemplate chosen = template().forTools(ProbeConversations.TOOLS);
             known = chosen == template() ? plain : probe(chosen, tokenizer);
             withTools = known;
         }
@@ -140,7 +140,7 @@ public final class ChatFormat {
 
     /** The tools whose calls a decoder is to recognise. @throws MalformedException if the choice demands a tool that is not offered */
     public ToolSignatures signatures(@Nullable List<?> tools, ToolChoice choice) {
-        List<Tool> callable = Tool.callable(tools, choice);
+        List<ToolDefinition> callable = ToolDefinition.callable(tools, choice);
         return ToolSignatures.of(
                 callable, dialect(!callable.isEmpty()).form.calls().pairs());
     }
@@ -157,7 +157,7 @@ public final class ChatFormat {
             @Nullable List<?> tools,
             ToolChoice choice,
             @Nullable Object responseSchema) {
-        List<Tool> callable = Tool.callable(tools, choice);
+        List<ToolDefinition> callable = ToolDefinition.callable(tools, choice);
         boolean bindsCalls = callable.stream()
                 .anyMatch(tool -> tool.strict() || !choice.parallel() || choice.mode() == ToolChoice.Mode.REQUIRED);
         if (responseSchema == null && !bindsCalls) {
@@ -186,7 +186,7 @@ public final class ChatFormat {
         Dialect dialect = dialect(!tools.isEmpty());
         ReplyStart start = start(dialect.form, prompt, from);
         boolean isAnswer = start == ReplyStart.THOUGHT_OPENED && !grammar.isEmpty() && !closesThought(dialect, grammar);
-        return new ReplyParser(dialect.form, tools, isAnswer ? ReplyStart.NO_THOUGHT : start, Leeway.of(grammar));
+        return new ReplyParser(dialect.form, tools, isAnswer ? ReplyStart.NO_THOUGHT : start, ParserTolerance.of(grammar));
     }
 
     /** A caller's grammar that never closes the prompt's thought describes the answer, which must not be taken for a thought. */
@@ -198,7 +198,7 @@ public final class ChatFormat {
                                 && grammar.contains("<[" + token.getKey() + "]>"));
     }
 
-    private ReplyStart start(ReplyForm form, List<Integer> prompt, Continuation from) {
+    private ReplyStart start(ReplySyntax form, List<Integer> prompt, Continuation from) {
         if (from != Continuation.NONE) {
             return from == Continuation.TEXT ? ReplyStart.IN_TEXT : ReplyStart.IN_THOUGHT;
         }

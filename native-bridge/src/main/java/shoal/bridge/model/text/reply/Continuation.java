@@ -42,7 +42,7 @@ public enum Continuation {
      * @param inThought whether the prompt has opened a thought
      * @param markup is applied to the form's own text
      */
-    String write(Map<?, ?> message, ReplyForm form, boolean inThought, UnaryOperator<String> markup) {
+    String write(Map<?, ?> message, ReplySyntax form, boolean inThought, UnaryOperator<String> markup) {
         String thought = thought(message);
         String begun = (inThought || thought.isEmpty()
                         ? ""

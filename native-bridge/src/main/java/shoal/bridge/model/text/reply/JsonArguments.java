@@ -10,7 +10,7 @@ import tools.jackson.databind.JsonNode;
  * Passes on arguments that are a JSON object. Models miscount braces, and the object then closes too early or too late. So its
  * last brace waits for what follows, and a missing or surplus brace is forgiven only if its place makes no difference.
  */
-final class JsonArguments implements ArgumentReader {
+final class JsonArguments implements ToolArgumentReader {
     private static final Pattern PYTHON = Pattern.compile("\\{" + GAP + "'");
     static final Pattern MEMBER = Pattern.compile(GAP + "," + GAP + "(?=\"[^\"\\n]{0,128}+\"" + GAP + ":)");
     static final Pattern BRACE = Pattern.compile(GAP + "}");
@@ -30,23 +30,23 @@ final class JsonArguments implements ArgumentReader {
         BRACES
     }
 
-    private final CallForm form;
+    private final ToolCallSyntax form;
     private final String name;
     private final StringBuilder arguments = new StringBuilder();
     private final StringBuilder members = new StringBuilder();
-    private JsonText text = new JsonText();
+    private JsonObjectCopier text = new JsonObjectCopier();
     private State state = State.START;
     private boolean python;
     private int sent;
     private int braces;
 
-    JsonArguments(CallForm form, String name) {
+    JsonArguments(ToolCallSyntax form, String name) {
         this.form = form;
         this.name = name;
     }
 
     @Override
-    public boolean read(Lookahead in, StringBuilder json) {
+    public boolean read(LookaheadBuffer in, StringBuilder json) {
         if (state == State.START) {
             python = in.at(PYTHON);
             state = in.waits() ? state : State.ARGUMENTS;
@@ -64,7 +64,7 @@ final class JsonArguments implements ArgumentReader {
         }
         if (state == State.AFTER_ARGUMENTS) {
             if (form.wrapsArguments() && in.take(MEMBER)) {
-                text = new JsonText();
+                text = new JsonObjectCopier();
                 text.add('{', members);
                 state = State.MEMBERS;
             } else if (!in.waits()) {
@@ -82,7 +82,7 @@ final class JsonArguments implements ArgumentReader {
         return state == State.BRACES && ends(in, json);
     }
 
-    private boolean ends(Lookahead in, StringBuilder json) {
+    private boolean ends(LookaheadBuffer in, StringBuilder json) {
         while (in.take(BRACE)) {
             braces++;
         }
@@ -91,15 +91,15 @@ final class JsonArguments implements ArgumentReader {
         if (in.waits()) {
             return false;
         }
-        String whole = python ? Literals.toJson(arguments.toString(), "").orElse("") : arguments.toString();
-        JsonNode object = Literals.parse(whole);
+        String whole = python ? LiteralConverter.toJson(arguments.toString(), "").orElse("") : arguments.toString();
+        JsonNode object = LiteralConverter.parse(whole);
         if (!object.isObject()) {
             breakOff(json);
         } else if (goesOn
-                || surplus != 0 && Literals.repeatsAKey(whole)
+                || surplus != 0 && LiteralConverter.repeatsAKey(whole)
                 || surplus > 0 && (members.isEmpty() ? mayHaveClosedEarly(object) : hasInnerObject(object))
                 || surplus < 0 && (mayHaveClosedLate(object) || mayHoldTheId(object))
-                || !members.isEmpty() && !CallObject.agrees(members.toString(), name, object)) {
+                || !members.isEmpty() && !JsonToolCallSyntax.agrees(members.toString(), name, object)) {
             json.append(whole, sent, whole.length() - 1).append(AMBIGUOUS);
         } else {
             json.append(whole, sent, whole.length());

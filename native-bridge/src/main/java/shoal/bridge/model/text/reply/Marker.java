@@ -30,7 +30,7 @@ record Marker(List<String> spellings) {
 
     static final String NEVER = "(?!)";
 
-    /** Matches where the model has ended its turn, and not where the reply was cut off; see {@link Lookahead#end}. */
+    /** Matches where the model has ended its turn, and not where the reply was cut off; see {@link LookaheadBuffer#end}. */
     static final String END = "\\z";
 
     private static final String ANY_NAME = "[\\w.-]{1,128}+";
@@ -66,7 +66,7 @@ record Marker(List<String> spellings) {
     /** Adds the spellings that lack one of the tags. */
     Marker orOneTagLess() {
         Stream<String> shorter = spellings.stream()
-                .flatMap(each -> Markup.TAG
+                .flatMap(each -> TemplateOutputDiff.TAG
                         .matcher(each)
                         .results()
                         .map(tag -> each.substring(0, tag.start()) + each.substring(tag.end())));
@@ -76,7 +76,7 @@ record Marker(List<String> spellings) {
     /** For each spelling the piece that gives it away: its first tag, or else its beginning. */
     List<String> signs() {
         return spellings.stream()
-                .map(each -> Markup.tags(each).stream()
+                .map(each -> TemplateOutputDiff.tags(each).stream()
                         .findFirst()
                         .orElseGet(() -> each.strip().split("\\p{Co}", -1)[0]))
                 .filter(sign -> !sign.isEmpty())
@@ -92,7 +92,7 @@ record Marker(List<String> spellings) {
     /** The same with tags that are spelt otherwise or written twice. */
     String looseRegex() {
         UnaryOperator<String> loose = tag -> tag.chars().anyMatch(Character::isLetter)
-                ? Markup.anySpelling(tag) + "(?:" + GAP + Pattern.quote(tag) + ")?"
+                ? TemplateOutputDiff.anySpelling(tag) + "(?:" + GAP + Pattern.quote(tag) + ")?"
                 : Pattern.quote(tag);
         return spellings.stream().map(each -> regex(each, ANY_NAME, loose)).collect(anyOf());
     }
@@ -106,7 +106,7 @@ record Marker(List<String> spellings) {
 
     private static String regex(String spelling, String names, UnaryOperator<String> tags) {
         List<String> units =
-                Markup.units(spelling).stream().filter(unit -> !unit.isBlank()).toList();
+                TemplateOutputDiff.units(spelling).stream().filter(unit -> !unit.isBlank()).toList();
         List<String> parts = new ArrayList<>();
         for (int i = 0; i < units.size(); i++) {
             parts.add(
@@ -117,7 +117,7 @@ record Marker(List<String> spellings) {
                         case INDEX -> "\\d{1,6}";
                         case TYPE -> "(?:" + String.join("|", TYPES) + ")";
                         default ->
-                            Markup.TAG.matcher(units.get(i)).matches()
+                            TemplateOutputDiff.TAG.matcher(units.get(i)).matches()
                                     ? tags.apply(units.get(i))
                                     : Pattern.quote(units.get(i));
                     });

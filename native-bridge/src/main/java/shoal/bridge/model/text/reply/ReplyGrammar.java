@@ -18,17 +18,17 @@ final class ReplyGrammar {
     private final GrammarBuilder rules = new GrammarBuilder();
     private final List<Schema> anyArguments =
             Schema.of(Map.of("type", "object")).cases();
-    private final ReplyForm form;
+    private final ReplySyntax form;
     private final MarkerGrammar markers;
-    private final List<Tool> tools;
+    private final List<ToolDefinition> tools;
     private final ToolChoice choice;
     private final @Nullable Object responseSchema;
 
     /** @param responseSchema what the text must be if there is no call; null for any text */
     ReplyGrammar(
-            ReplyForm form,
+            ReplySyntax form,
             Map<Integer, String> markerTokens,
-            List<Tool> tools,
+            List<ToolDefinition> tools,
             ToolChoice choice,
             @Nullable Object responseSchema) {
         this.tools = tools;
@@ -58,13 +58,13 @@ final class ReplyGrammar {
         return rules.gbnf(thought(start) + " " + rules.anyOf(options)) + leeway().comment;
     }
 
-    private Leeway leeway() {
+    private ParserTolerance leeway() {
         if (responseSchema != null
                 || choice.mode() == ToolChoice.Mode.REQUIRED
-                || tools.stream().anyMatch(Tool::strict)) {
-            return Leeway.NONE;
+                || tools.stream().anyMatch(ToolDefinition::strict)) {
+            return ParserTolerance.NONE;
         }
-        return choice.parallel() ? Leeway.ANY : Leeway.ONE_CALL;
+        return choice.parallel() ? ParserTolerance.ANY : ParserTolerance.ONE_CALL;
     }
 
     private String thought(ReplyStart start) {
@@ -88,7 +88,7 @@ final class ReplyGrammar {
     }
 
     private String calls(Marker first) {
-        CallForm calls = form.calls();
+        ToolCallSyntax calls = form.calls();
         boolean several =
                 choice.parallel() && choice.name() == null && calls.next().exists();
         return String.join(
@@ -99,13 +99,13 @@ final class ReplyGrammar {
     private String call(Marker head) {
         Map<String, List<String>> afterName = head.spellings().stream()
                 .collect(Collectors.groupingBy(
-                        each -> Markup.before(each, Marker.NAME),
+                        each -> TemplateOutputDiff.before(each, Marker.NAME),
                         LinkedHashMap::new,
-                        Collectors.mapping(each -> Markup.after(each, Marker.NAME), Collectors.toList())));
+                        Collectors.mapping(each -> TemplateOutputDiff.after(each, Marker.NAME), Collectors.toList())));
         List<String> options = new ArrayList<>();
         afterName.forEach((before, after) -> {
             List<String> named = new ArrayList<>();
-            for (Tool tool : tools) {
+            for (ToolDefinition tool : tools) {
                 String name = GrammarBuilder.literal(tool.name());
                 named.add(name + " " + markers.of(new Marker(after), name) + " " + arguments(tool));
             }
@@ -123,10 +123,10 @@ final class ReplyGrammar {
                 : rules.json(object);
     }
 
-    private String arguments(Tool tool) {
-        PairForm pairs = form.calls().pairs();
+    private String arguments(ToolDefinition tool) {
+        KeyValueArgumentSyntax pairs = form.calls().pairs();
         Function<Schema, String> object =
-                pairs == null ? this::jsonObject : new PairGrammar(rules, markers, form.calls(), pairs)::arguments;
+                pairs == null ? this::jsonObject : new KeyValueArgumentGrammar(rules, markers, form.calls(), pairs)::arguments;
         boolean bySchema = tool.strict() || responseSchema != null || choice.mode() == ToolChoice.Mode.REQUIRED;
         return rules.rule(
                 tool,

@@ -47,20 +47,20 @@ final class ReplyParser {
 
     private record Syntax(Pattern thoughtOpen, Pattern thoughtClose, Pattern textOpen, Pattern textClose) {}
 
-    private final Lookahead in = new Lookahead();
-    private final Events out;
-    private final CodeSpans code = new CodeSpans();
+    private final LookaheadBuffer in = new LookaheadBuffer();
+    private final ReplyEventBuffer out;
+    private final CodeSpanTracker code = new CodeSpanTracker();
     private final ToolSignatures tools;
-    private final CallParser own;
-    private final CallParser ownInText;
+    private final ToolCallParser own;
+    private final ToolCallParser ownInText;
     private final boolean ownIsBare;
     private final Pattern ownLast;
-    private final @Nullable LooseCalls loose;
+    private final @Nullable LenientToolCallFinder loose;
     private Syntax syntax;
     private State state;
     private boolean inChannels;
-    private ChannelHeader header = new ChannelHeader();
-    private CallReader reader;
+    private HarmonyHeaderParser header = new HarmonyHeaderParser();
+    private ToolCallReader reader;
     private boolean lastWasValid;
     private boolean answered;
 
@@ -73,20 +73,20 @@ final class ReplyParser {
     /** No call begins before this position, up to which a trial has failed. So each character is read a bounded number of times. */
     private long quietUntil;
 
-    ReplyParser(ReplyForm form, ToolSignatures tools, ReplyStart start, Leeway leeway) {
+    ReplyParser(ReplySyntax form, ToolSignatures tools, ReplyStart start, ParserTolerance leeway) {
         this.tools = tools;
-        out = new Events(leeway == Leeway.ONE_CALL);
+        out = new ReplyEventBuffer(leeway == ParserTolerance.ONE_CALL);
         syntax = syntax(form);
-        inChannels = form == KnownForms.HARMONY;
-        CallForm calls = form.calls();
-        boolean exact = leeway == Leeway.NONE;
-        own = new CallParser(calls, exact, tools, in, out);
+        inChannels = form == KnownReplySyntaxes.HARMONY;
+        ToolCallSyntax calls = form.calls();
+        boolean exact = leeway == ParserTolerance.NONE;
+        own = new ToolCallParser(calls, exact, tools, in, out);
         ownInText = calls.afterText().equals(calls.first())
                 ? own
-                : new CallParser(calls.openedBy(calls.afterText()), exact, tools, in, out);
+                : new ToolCallParser(calls.openedBy(calls.afterText()), exact, tools, in, out);
         ownIsBare = calls.afterText().text().strip().startsWith("{");
         ownLast = Pattern.compile(GAP + Marker.unlessBlank(calls.last().text()).looseRegex());
-        loose = exact || tools.isEmpty() ? null : new LooseCalls(calls, tools, in, out);
+        loose = exact || tools.isEmpty() ? null : new LenientToolCallFinder(calls, tools, in, out);
         reader = own;
         answered = start == ReplyStart.IN_TEXT;
         state = switch (start) {
@@ -97,9 +97,9 @@ final class ReplyParser {
         };
     }
 
-    private static Syntax syntax(ReplyForm form) {
+    private static Syntax syntax(ReplySyntax form) {
         Pattern textOpen = Pattern.compile(pattern(form.textOpen())
-                + Pattern.quote(Markup.trailingSpace(form.textOpen().text())));
+                + Pattern.quote(TemplateOutputDiff.trailingSpace(form.textOpen().text())));
         Pattern textClose = Pattern.compile(form.textClose().regex());
         return new Syntax(pattern(form.thoughtOpen()), pattern(form.thoughtClose()), textOpen, textClose);
     }
@@ -127,7 +127,7 @@ final class ReplyParser {
         }
         if (finished
                 && (state == State.HEADER || state == State.ADDRESSED)
-                && header.body() == ChannelHeader.Body.CALL) {
+                && header.body() == HarmonyHeaderParser.Body.CALL) {
             out.text().append(header.written());
         }
         return out.drain();
@@ -154,8 +154,8 @@ final class ReplyParser {
 
     /** Files of gpt-oss come with all kinds of templates, so its channels are recognised under any. */
     private State start() {
-        if (!inChannels && in.at(KnownForms.CHANNEL_FIRST)) {
-            syntax = syntax(KnownForms.HARMONY);
+        if (!inChannels && in.at(KnownReplySyntaxes.CHANNEL_FIRST)) {
+            syntax = syntax(KnownReplySyntaxes.HARMONY);
             inChannels = true;
         }
         return nextPart();
@@ -166,11 +166,11 @@ final class ReplyParser {
             if (in.take(syntax.thoughtClose)
                     || state == State.BETWEEN
                             && (in.takeCutOff(syntax.thoughtClose)
-                                    || !in.isFinished() && in.takeCutOff(ChannelHeader.START))) {
+                                    || !in.isFinished() && in.takeCutOff(HarmonyHeaderParser.START))) {
                 return State.BETWEEN;
             }
-            if (in.at(ChannelHeader.START)) {
-                header = new ChannelHeader();
+            if (in.at(HarmonyHeaderParser.START)) {
+                header = new HarmonyHeaderParser();
                 return State.HEADER;
             }
         } else if (in.take(syntax.thoughtOpen)) {
@@ -205,7 +205,7 @@ final class ReplyParser {
     private State addressed() {
         String tool = header.tool(tools);
         if (!tool.isEmpty() && in.take(OBJECT)) {
-            var arguments = new CallParser(KnownForms.HARMONY.calls(), false, tools, in, out);
+            var arguments = new ToolCallParser(KnownReplySyntaxes.HARMONY.calls(), false, tools, in, out);
             arguments.begin(tool);
             return reading(arguments);
         }
@@ -217,7 +217,7 @@ final class ReplyParser {
     }
 
     private State thought() {
-        if (in.take(syntax.thoughtClose) || inChannels && in.at(ChannelHeader.TAG)) {
+        if (in.take(syntax.thoughtClose) || inChannels && in.at(HarmonyHeaderParser.TAG)) {
             return State.BETWEEN;
         }
         if (!inChannels && mayBegin() && loose != null && (loose.isAnnounced() || !ownIsBare && ownInText.isAhead())) {
@@ -230,7 +230,7 @@ final class ReplyParser {
     }
 
     private State text() {
-        if (inChannels && !code.inLine() && in.at(ChannelHeader.TAG)) {
+        if (inChannels && !code.inLine() && in.at(HarmonyHeaderParser.TAG)) {
             return State.BETWEEN;
         }
         if (!inChannels && mayBegin()) {
@@ -259,7 +259,7 @@ final class ReplyParser {
         return !tools.isEmpty() && in.position() >= quietUntil;
     }
 
-    private State reading(CallReader begun) {
+    private State reading(ToolCallReader begun) {
         reader = begun;
         return State.CALL;
     }
@@ -272,7 +272,7 @@ final class ReplyParser {
         if (ownInText.begins()) {
             return reading(ownInText);
         }
-        CallReader begun = loose == null ? null : loose.begins();
+        ToolCallReader begun = loose == null ? null : loose.begins();
         if (begun != null) {
             bareOnTrial |= trial == Trial.WHOLE_ANSWER
                     && !calledOnTrial
@@ -283,11 +283,11 @@ final class ReplyParser {
     }
 
     private State call() {
-        CallReader.Result result = reader.read();
-        if (result == CallReader.Result.PENDING) {
+        ToolCallReader.Result result = reader.read();
+        if (result == ToolCallReader.Result.PENDING) {
             return state;
         }
-        boolean valid = result == CallReader.Result.VALID;
+        boolean valid = result == ToolCallReader.Result.VALID;
         if (trial != Trial.NONE) {
             // Arguments that never closed may have swallowed the end of the thought.
             boolean swallowed = beforeTrial == State.THOUGHT && in.hasPassed(syntax.thoughtClose, quietUntil - 1);

@@ -26,8 +26,8 @@ final class TaggedValue {
     private static final Pattern CLOSED_ELEMENT = Pattern.compile("\\s*</([\\w:]+)>");
     private static final Pattern LAST_TAG = Pattern.compile("</([^<>\\s]{1,128})>?\\z");
 
-    private final PairSyntax syntax;
-    private final PairSyntax.Variant variant;
+    private final KeyValueArgumentPatterns syntax;
+    private final KeyValueArgumentPatterns.Variant variant;
     private final String key;
     private final Predicate<String> isExpected;
     private final StringBuilder text = new StringBuilder();
@@ -42,7 +42,7 @@ final class TaggedValue {
     private Doubt doubt = Doubt.NONE;
 
     /** @param isExpected tells whether the tool has a parameter that the call has not given yet */
-    TaggedValue(PairSyntax syntax, PairSyntax.Variant variant, String key, Predicate<String> isExpected) {
+    TaggedValue(KeyValueArgumentPatterns syntax, KeyValueArgumentPatterns.Variant variant, String key, Predicate<String> isExpected) {
         this.syntax = syntax;
         this.variant = variant;
         this.key = key;
@@ -61,7 +61,7 @@ final class TaggedValue {
     }
 
     /** Consumes what it can, and returns true after the value's end. */
-    boolean read(Lookahead in) {
+    boolean read(LookaheadBuffer in) {
         while (in.ready()) {
             if (openPairs == 0 && variant.closes(in)) {
                 if (variant.guarded() && !quotes && bordersOnATag()) {
@@ -83,11 +83,11 @@ final class TaggedValue {
         return false;
     }
 
-    private boolean endsUnclosed(Lookahead in) {
+    private boolean endsUnclosed(LookaheadBuffer in) {
         return in.at(syntax.lastTail) || in.at(syntax.taggedOpen) && isExpected.test(in.captured());
     }
 
-    private boolean takesMarkup(Lookahead in) {
+    private boolean takesMarkup(LookaheadBuffer in) {
         if (in.at(variant.doubledClose()) && openPairs + openElements == 0) {
             doubt = doubt == Doubt.NONE ? Doubt.STRAY_CLOSE : doubt;
             return in.take(variant.close());

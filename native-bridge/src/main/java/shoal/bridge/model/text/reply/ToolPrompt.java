@@ -21,10 +21,10 @@ import tools.jackson.databind.json.JsonMapper;
  * Instances are immutable.
  */
 final class ToolPrompt {
-    private static final CallForm.Call EXAMPLE = new CallForm.Call("tool_name", Map.of("parameter", "value"));
+    private static final ToolCallSyntax.Call EXAMPLE = new ToolCallSyntax.Call("tool_name", Map.of("parameter", "value"));
 
-    private final Samples samples;
-    private final CallForm form;
+    private final ProbeConversations samples;
+    private final ToolCallSyntax form;
     private final boolean listsTools;
     private final boolean writesCalls;
     private final boolean showsResults;
@@ -35,7 +35,7 @@ final class ToolPrompt {
     /** The form's tags pass through the template as secret placeholders, since no text of a message may become a control token. */
     private final Map<String, String> placeholders = new HashMap<>();
 
-    ToolPrompt(Samples samples, ReplyForm form, boolean writesCalls) {
+    ToolPrompt(ProbeConversations samples, ReplySyntax form, boolean writesCalls) {
         this.samples = samples;
         this.form = form.calls();
         this.writesCalls = writesCalls;
@@ -46,7 +46,7 @@ final class ToolPrompt {
         needsDescriptions = !samples.acceptsUndescribedTools();
         needsAlternation = !samples.acceptsTwoQuestions();
         form.markers()
-                .flatMap(marker -> Markup.tags(marker.text()).stream())
+                .flatMap(marker -> TemplateOutputDiff.tags(marker.text()).stream())
                 .forEach(tag -> placeholders.put(tag, UUID.randomUUID().toString()));
     }
 
@@ -120,8 +120,8 @@ final class ToolPrompt {
 
     private static void requireLastAnswerShown(
             ChatTemplate template, @Nullable List<?> tools, Map<String, @Nullable Object> variables) {
-        List<?> probe = List.of(message("user", "question"), message("assistant", Samples.TEXT));
-        if (!template.prompt(probe, tools, variables).contains(Samples.TEXT)) {
+        List<?> probe = List.of(message("user", "question"), message("assistant", ProbeConversations.TEXT));
+        if (!template.prompt(probe, tools, variables).contains(ProbeConversations.TEXT)) {
             throw new MalformedException(
                     "it would drop a last message of the assistant; add one of the user, or ask for "
                             + Continuation.VARIABLE);
@@ -139,13 +139,13 @@ final class ToolPrompt {
         return message;
     }
 
-    private static CallForm.Call call(Object given) {
-        Map<?, ?> function = Tool.function(given);
+    private static ToolCallSyntax.Call call(Object given) {
+        Map<?, ?> function = ToolDefinition.function(given);
         Object arguments = function.get("arguments");
-        if (arguments instanceof String text && Literals.parse(text).isObject()) {
+        if (arguments instanceof String text && LiteralConverter.parse(text).isObject()) {
             arguments = JsonMapper.shared().readValue(text, Object.class);
         }
-        return new CallForm.Call(
+        return new ToolCallSyntax.Call(
                 String.valueOf(function.get("name")), arguments == null || arguments.equals("") ? Map.of() : arguments);
     }
 
@@ -160,7 +160,7 @@ final class ToolPrompt {
     private void addInstruction(List<Map<Object, @Nullable Object>> messages, List<?> tools) {
         var instruction = new StringBuilder("You can call these tools:\n");
         tools.forEach(tool ->
-                instruction.append(Literals.spacedJson(Tool.function(tool))).append('\n'));
+                instruction.append(LiteralConverter.spacedJson(ToolDefinition.function(tool))).append('\n'));
         append(system(messages), instruction + "To call one, write:\n" + form.write(List.of(EXAMPLE), this::hide));
     }
 
@@ -207,7 +207,7 @@ final class ToolPrompt {
 
     /** Fills in the optional fields of a tool, for templates that fail without them. */
     private static Object described(Object tool) {
-        Map<Object, @Nullable Object> function = copy(Tool.function(tool));
+        Map<Object, @Nullable Object> function = copy(ToolDefinition.function(tool));
         Map<Object, @Nullable Object> parameters = copy(function.get("parameters"));
         Map<Object, @Nullable Object> properties = copy(parameters.get("properties"));
         properties.replaceAll((_, schema) -> {
@@ -247,15 +247,15 @@ final class ToolPrompt {
                 parts.stream()
                         .map(part -> part instanceof Map<?, ?> fields && fields.get("text") instanceof String text
                                 ? text
-                                : Literals.spacedJson(part))
+                                : LiteralConverter.spacedJson(part))
                         .collect(Collectors.joining("\n"));
-            case Object other -> Literals.spacedJson(other);
+            case Object other -> LiteralConverter.spacedJson(other);
         };
     }
 
     /** Makes the tags of a marker count as the template's own text. */
     String hide(String markup) {
-        return Markup.TAG.matcher(markup).replaceAll(tag -> Objects.requireNonNull(placeholders.get(tag.group())));
+        return TemplateOutputDiff.TAG.matcher(markup).replaceAll(tag -> Objects.requireNonNull(placeholders.get(tag.group())));
     }
 
     private String expand(String prompt) {

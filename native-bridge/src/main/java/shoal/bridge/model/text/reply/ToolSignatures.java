@@ -18,27 +18,27 @@ public final class ToolSignatures {
 
     private static final int NESTED_DEPTH = 6;
 
-    private final Map<String, ValueType> byName;
+    private final Map<String, JsonSchemaTypes> byName;
 
-    private ToolSignatures(Map<String, ValueType> byName) {
+    private ToolSignatures(Map<String, JsonSchemaTypes> byName) {
         this.byName = byName;
     }
 
-    static ToolSignatures of(List<Tool> tools, @Nullable PairForm pairs) {
-        Map<String, ValueType> byName = new TreeMap<>();
-        for (Tool tool : tools) {
+    static ToolSignatures of(List<ToolDefinition> tools, @Nullable KeyValueArgumentSyntax pairs) {
+        Map<String, JsonSchemaTypes> byName = new TreeMap<>();
+        for (ToolDefinition tool : tools) {
             byName.put(
                     tool.name(),
                     pairs == null
-                            ? ValueType.ANY
-                            : tool.type(pairs.notation() == PairForm.Notation.NESTED_PAIRS ? NESTED_DEPTH : 1));
+                            ? JsonSchemaTypes.ANY
+                            : tool.type(pairs.notation() == KeyValueArgumentSyntax.Notation.NESTED_PAIRS ? NESTED_DEPTH : 1));
         }
         return new ToolSignatures(byName);
     }
 
     /** @throws JacksonException if {@link #toJson} did not write the text */
     public static ToolSignatures fromJson(String json) {
-        return new ToolSignatures(JsonMapper.shared().readValue(json, new TypeReference<Map<String, ValueType>>() {}));
+        return new ToolSignatures(JsonMapper.shared().readValue(json, new TypeReference<Map<String, JsonSchemaTypes>>() {}));
     }
 
     /** One line, from which another process can parse the same reply. */
@@ -66,7 +66,7 @@ public final class ToolSignatures {
         return byName.containsKey(name) ? name : "";
     }
 
-    ValueType parameters(String name) {
-        return byName.getOrDefault(name, ValueType.ANY);
+    JsonSchemaTypes parameters(String name) {
+        return byName.getOrDefault(name, JsonSchemaTypes.ANY);
     }
 }

@@ -237,7 +237,7 @@ class DeviationsTest {
         for (String name : new TreeSet<>(TEMPLATES.keySet())) {
             Family family = family(name);
             List<Integer> prompt = family.prompt(TOOLS);
-            List<String> own = Markup.tags(family.template().source());
+            List<String> own = TemplateOutputDiff.tags(family.template().source());
             var random = new Random(name.hashCode());
             for (int round = Boolean.getBoolean("shoal.deep") ? 200 : 20; round > 0; round--) {
                 String written = Stream.generate(() -> random.nextInt(3) == 0 ? own : common)

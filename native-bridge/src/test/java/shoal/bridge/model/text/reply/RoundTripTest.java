@@ -133,8 +133,8 @@ class RoundTripTest {
     @MethodSource("families")
     void anAnswerComesBackWithoutItsMarkers(Family family) {
         String text = "An answer: {\"a\": [1]} <b>\n\n  and more";
-        String written = written(family, Samples.TOOLS, "Pondering", text, List.of());
-        Reply reply = family.decode(family.prompt(Samples.TOOLS), Samples.TOOLS, family.generated(written));
+        String written = written(family, ProbeConversations.TOOLS, "Pondering", text, List.of());
+        Reply reply = family.decode(family.prompt(ProbeConversations.TOOLS), ProbeConversations.TOOLS, family.generated(written));
         assertEquals(text, reply.text().strip(), written);
         assertEquals(written.contains("Pondering") ? "Pondering" : "", reply.thought(), written);
     }
@@ -230,14 +230,14 @@ class RoundTripTest {
                                 "function",
                                 new TreeMap<>(Map.of("name", call.name(), "arguments", call.arguments())).reversed()))
                         .toList());
-        String prompt = Markup.after(family.text(family.prompt(tools)), Family.QUESTION);
+        String prompt = TemplateOutputDiff.after(family.text(family.prompt(tools)), Family.QUESTION);
         String whole;
         if (DESCRIBED.matcher(family.name()).matches()) {
             whole = family.text(family.format()
                     .prompt(List.of(Family.ASKED, message, Family.ASKED), tools, ToolChoice.AUTO, VARIABLES));
         } else {
             List<?> offered =
-                    family.name().startsWith("llama-cpp") ? null : Samples.TOOLS; // That template fails on any tools.
+                    family.name().startsWith("llama-cpp") ? null : ProbeConversations.TOOLS; // That template fails on any tools.
             whole = family.template()
                     .render(
                             family.template().adapt(List.of(Family.ASKED, message), offered, VARIABLES),
@@ -245,12 +245,12 @@ class RoundTripTest {
                             false,
                             VARIABLES);
         }
-        String turn = Markup.after(whole, Family.QUESTION);
-        String reply = turn.substring(Markup.commonPrefix(turn, prompt).length());
+        String turn = TemplateOutputDiff.after(whole, Family.QUESTION);
+        String reply = turn.substring(TemplateOutputDiff.commonPrefix(turn, prompt).length());
         // In three families only the next turn's header ends this one.
-        reply = Markup.after(
+        reply = TemplateOutputDiff.after(
                 Stream.of("<|START_OF_TURN_TOKEN|>", "<|user|>", "Пользователь:")
-                        .reduce(reply, Markup::before),
+                        .reduce(reply, TemplateOutputDiff::before),
                 "<|CHATBOT_TOKEN|>");
         // A model closes the thought that its prompt opens, even where the template leaves an empty thought out.
         for (var tags : Map.of(

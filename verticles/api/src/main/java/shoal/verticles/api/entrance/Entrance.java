@@ -31,7 +31,7 @@ import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.lan.NameResponder;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Drives the {@link EntrancePlanner}: opens its listeners, gets its certificates, and answers for its names. One event loop. */
@@ -39,7 +39,7 @@ public final class Entrance implements AllowedOrigins {
     private static final Logger LOG = LoggerFactory.getLogger(Entrance.class);
 
     /** @param address by which the local network reaches it, or loopback; it may block */
-    public record Machine(SwarmBook book, Callable<InetAddress> address) {}
+    public record Machine(LocalSwarmRecords book, Callable<InetAddress> address) {}
 
     private final Vertx vertx;
     private final PeerNetwork peers;
@@ -173,7 +173,7 @@ public final class Entrance implements AllowedOrigins {
         answers.onComplete(_ -> driver.feed(new EntranceInput.Heard(ticket)));
     }
 
-    private SwarmBook book() {
+    private LocalSwarmRecords book() {
         return Objects.requireNonNull(machine).book;
     }
 

@@ -19,7 +19,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Profile;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Tells a device the swarm's addresses and which authority it needs, and a page where else it can ask. */
@@ -27,7 +27,7 @@ record EntranceRoutes(
         CommandBus bus,
         Profile.Api api,
         Supplier<SwarmOrigins> known,
-        @Nullable PeopleBook people) {
+        @Nullable PeopleRecord people) {
     void mount(Router router) {
         router.get("/v1/shoal/entrance").handler(this::entrance);
         router.get("/authority.crt").handler(this::authority);

@@ -23,7 +23,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.identity.Authority;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -36,7 +36,7 @@ final class OtherPages {
 
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final Runnable onNews;
     private final Map<NodeId, PageCard> cards = new HashMap<>();
 
@@ -45,7 +45,7 @@ final class OtherPages {
 
     private PageCard own = PageCard.CLOSED;
 
-    OtherPages(PeerNetwork peers, CommandBus bus, SwarmBook book, Runnable onNews) {
+    OtherPages(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Runnable onNews) {
         this.peers = peers;
         this.book = book;
         this.onNews = onNews;
@@ -68,7 +68,7 @@ final class OtherPages {
     }
 
     /** Only such a machine gets the names, or is gone on at. Any other would be sent text and keys that nobody meant for it. */
-    static boolean maySeeText(SwarmBook book, NodeId id) {
+    static boolean maySeeText(LocalSwarmRecords book, NodeId id) {
         return book.roster()
                 .member(id)
                 .filter(member -> member.right() == Right.COORDINATE)

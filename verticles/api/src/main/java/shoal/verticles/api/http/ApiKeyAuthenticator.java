@@ -24,7 +24,7 @@ import shoal.codec.people.Person;
 import shoal.codec.people.Secrets;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 
 /** Decides whom a request is from, and ends the requests of a key that is removed. One event loop. */
 public final class ApiKeyAuthenticator {
@@ -38,7 +38,7 @@ public final class ApiKeyAuthenticator {
     private final LocalSecret localSecret;
     private final OriginPolicy access;
     private final byte @Nullable [] key;
-    private final @Nullable PeopleBook people;
+    private final @Nullable PeopleRecord people;
     private final Guesses guesses = new Guesses();
 
     /** The addresses that have shown the profile's key. A guesser behind the same proxy does not slow them. */
@@ -47,7 +47,7 @@ public final class ApiKeyAuthenticator {
     private final Map<RoutingContext, String> running = new HashMap<>();
 
     /** @param key of {@code api.keyFile}, or null @param people null in a role's process */
-    public ApiKeyAuthenticator(LocalSecret localSecret, OriginPolicy access, @Nullable String key, @Nullable PeopleBook people) {
+    public ApiKeyAuthenticator(LocalSecret localSecret, OriginPolicy access, @Nullable String key, @Nullable PeopleRecord people) {
         this.localSecret = localSecret;
         this.access = access;
         this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);

@@ -10,8 +10,8 @@ import shoal.codec.member.Member;
 import shoal.codec.people.Person;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Right;
-import shoal.verticles.membership.PeopleBook;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.PeopleRecord;
+import shoal.verticles.membership.LocalSwarmRecords;
 
 /**
  * What the swarm's records say about those who ask for kept answers, and about the machines that may hold them.
@@ -19,7 +19,7 @@ import shoal.verticles.membership.SwarmBook;
  * @param book null in a role's process
  * @param people likewise
  */
-public record KeptAnswerPermissions(@Nullable SwarmBook book, @Nullable PeopleBook people) {
+public record KeptAnswerPermissions(@Nullable LocalSwarmRecords book, @Nullable PeopleRecord people) {
     /** For a question that is asked now, at this machine. */
     AnswerRequestContext originNow(OptionalLong device) {
         var audience = new HashSet<NodeId>();

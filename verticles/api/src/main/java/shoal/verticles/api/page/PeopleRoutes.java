@@ -19,7 +19,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.order.Order;
 import tools.jackson.databind.node.ArrayNode;
@@ -30,7 +30,7 @@ public record PeopleRoutes(
         CommandBus bus,
         JsonBodyParser bodies,
         ApiKeyAuthenticator keys,
-        @Nullable PeopleBook people) {
+        @Nullable PeopleRecord people) {
     /** Anybody may send this body, so it is small. */
     private static final int MAX_BYTES = 4096;
 

@@ -12,13 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.order.RequestList;
 
 /** Lists and cancels the requests of this machine. One event loop. */
-record RequestAdminHandler(Vertx vertx, CommandBus bus, SwarmBook book, InFlightRequests open) {
+record RequestAdminHandler(Vertx vertx, CommandBus bus, LocalSwarmRecords book, InFlightRequests open) {
     private static final Logger LOG = LoggerFactory.getLogger(RequestAdminHandler.class);
 
     /** A machine with a kept answer's copy may be off. It hears of the end when it returns. */

@@ -19,7 +19,7 @@ import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -43,7 +43,7 @@ public final class RequestAdminRoutes {
     private final @Nullable RequestAdminHandler here;
 
     /** @param book null in a role's process */
-    public RequestAdminRoutes(PeerNetwork peers, CommandBus bus, JsonBodyParser bodies, @Nullable SwarmBook book, InFlightRequests open) {
+    public RequestAdminRoutes(PeerNetwork peers, CommandBus bus, JsonBodyParser bodies, @Nullable LocalSwarmRecords book, InFlightRequests open) {
         this.peers = peers;
         this.bus = bus;
         this.bodies = bodies;
@@ -98,7 +98,7 @@ public final class RequestAdminRoutes {
 
     /** Members keep a connection to each administrator, so none is dialled. */
     private <R> Future<ObjectNode> gather(
-            SwarmBook book,
+            LocalSwarmRecords book,
             Function<Boolean, Future<R>> own,
             MemberOrder<R> order,
             Duration patience,

@@ -30,7 +30,7 @@ import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 
 /** The picture of the swarm, as the HTTP routes read it. One event loop. */
 public final class ClusterStateView {
@@ -167,7 +167,7 @@ public final class ClusterStateView {
 
     /** The model's preset, over the sampling that the catalogue has for it. */
     public ModelPreset presetOf(ModelCard model) {
-        return Catalogue.withSampling(
+        return ModelCatalogue.withSampling(
                 model.preset(), stored(model.file()).map(SwarmModel::source).orElse(model.file()));
     }
 

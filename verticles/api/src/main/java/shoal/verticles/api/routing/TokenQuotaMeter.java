@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.Local;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 
 /** Counts the tokens of people's jobs, and refuses a person whose day's tokens are used up. One event loop. */
 public final class TokenQuotaMeter {
     /** An answer's tokens are booked so many at a time, since each booking takes a lock and wakes another event loop. */
     private static final int BOOKED_TOGETHER = 16;
 
-    private final @Nullable PeopleBook people;
+    private final @Nullable PeopleRecord people;
 
     /** The answers that have begun, the oldest first. */
     private final Set<Tab> running = new LinkedHashSet<>();
@@ -28,7 +28,7 @@ public final class TokenQuotaMeter {
     private final Map<Long, List<Integer>> lastPrompts = new HashMap<>();
 
     /** @param people null in a role's process */
-    public TokenQuotaMeter(@Nullable PeopleBook people) {
+    public TokenQuotaMeter(@Nullable PeopleRecord people) {
         this.people = people;
     }
 

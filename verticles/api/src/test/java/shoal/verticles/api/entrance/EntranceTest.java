@@ -54,7 +54,7 @@ import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.peer.PeerAuthorizer;
@@ -71,7 +71,7 @@ final class EntranceTest {
 
     private final List<Vertx> running = new ArrayList<>();
 
-    private record Machine(SwarmBook book, QuicEndpoint peers, CommandBus bus, ServerKeys keys) {
+    private record Machine(LocalSwarmRecords book, QuicEndpoint peers, CommandBus bus, ServerKeys keys) {
         /** Returns the root of its certificate, once it is one that this accepts. */
         String awaitCertificate(Predicate<String> wanted) throws Exception {
             var changes = new Semaphore(0);
@@ -121,10 +121,10 @@ final class EntranceTest {
     }
 
     /** Its profile says that it would serve a network, and it finds none. */
-    private Machine start(SwarmBook book, int generation) throws IOException {
+    private Machine start(LocalSwarmRecords book, int generation) throws IOException {
         Vertx vertx = vertx();
         CommandBus bus = CommandBus.install(vertx);
-        QuicEndpoint peers = open(vertx, SwarmBook.machineKey(book.store()), book.admission());
+        QuicEndpoint peers = open(vertx, LocalSwarmRecords.machineKey(book.store()), book.admission());
         Profile profile = new ProfileReader()
                 .set("quic.host=0.0.0.0")
                 .set("api.authority=" + generation)
@@ -147,7 +147,7 @@ final class EntranceTest {
 
     private Machine join(Machine owner, String name, int generation, boolean mayCoordinate) throws IOException {
         Path store = directory.resolve(name);
-        QuicEndpoint guest = open(running.getFirst(), SwarmBook.machineKey(store), null);
+        QuicEndpoint guest = open(running.getFirst(), LocalSwarmRecords.machineKey(store), null);
         var wish = new Frame.Redeem(
                 new Administrator(owner.book)
                         .invite(Right.COMPUTE, BOUND, 1, mayCoordinate)

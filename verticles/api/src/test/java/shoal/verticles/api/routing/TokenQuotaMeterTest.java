@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.member.Charter;
 import shoal.codec.people.Person;
 import shoal.verticles.bus.Local;
-import shoal.verticles.membership.PeopleBook;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmStore;
 
@@ -23,7 +23,7 @@ final class TokenQuotaMeterTest {
     @CsvSource({"1990, 11", "-1, 1"})
     void aStopCostsNoCachedTokenWhetherTheCoordinatorTellsOfThemOrNot(int told, int cost, @TempDir Path store)
             throws IOException {
-        PeopleBook people = new SwarmStore(store)
+        PeopleRecord people = new SwarmStore(store)
                 .found(new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk")
                 .people();
         Person ann = new PeopleKeys(people)

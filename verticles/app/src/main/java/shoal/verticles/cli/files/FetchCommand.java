@@ -57,7 +57,7 @@ import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.TorrentVerticle;
-import shoal.verticles.web.Tokens;
+import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.WebClient;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -418,12 +418,12 @@ public final class FetchCommand implements Callable<Integer> {
 
     /** @param typed the addresses that get the token; those inside a link or a torrent were not chosen by the user */
     private WebClient webClient(List<URI> typed) throws IOException {
-        Tokens tokens = new HubToken(environment.variables());
+        BearerTokens tokens = new HubToken(environment.variables());
         if (tokenFile != null) {
             if (typed.isEmpty()) {
                 throw new MalformedException("--token-file has no server to go to. Name it with --web-seed.");
             }
-            String token = Tokens.parse(TextFile.read(tokenFile), tokenFile.toString());
+            String token = BearerTokens.parse(TextFile.read(tokenFile), tokenFile.toString());
             if (token.isEmpty()) {
                 throw new MalformedException(tokenFile + " is empty. Put the access token there.");
             }

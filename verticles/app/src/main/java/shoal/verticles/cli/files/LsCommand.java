@@ -18,10 +18,10 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.LibraryModel;
-import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.hub.ExternalModel;
+import shoal.verticles.hub.ExternalModelScanner;
 import shoal.verticles.store.StoreCatalog;
-import shoal.verticles.store.WebPart;
+import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Lists the files of a store. */
@@ -50,7 +50,7 @@ public final class LsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        List<LibraryModel> others = withOthers ? new ModelLibraries(environment.variables()).models() : List.of();
+        List<ExternalModel> others = withOthers ? new ExternalModelScanner(environment.variables()).models() : List.of();
         List<StoreCatalog> catalogs = store.isAbsent()
                 ? List.of(StoreCatalog.absent(
                         StoredModels.of(environment.variables()).root()))
@@ -61,7 +61,7 @@ public final class LsCommand implements Callable<Integer> {
                 .findFirst()
                 .orElse(catalogs.getFirst());
         var items = new ArrayList<StoreCatalog.Item>();
-        var fromWeb = new ArrayList<WebPart.Left>();
+        var fromWeb = new ArrayList<PartialHttpDownload.Left>();
         for (StoreCatalog each : catalogs) {
             items.addAll(each.items());
             fromWeb.addAll(each.fromWeb());
@@ -70,7 +70,7 @@ public final class LsCommand implements Callable<Integer> {
                         .filter(item -> !item.elsewhere())
                         .mapToLong(StoreCatalog.Item::heldBytes)
                         .sum()
-                + fromWeb.stream().mapToLong(WebPart.Left::heldBytes).sum();
+                + fromWeb.stream().mapToLong(PartialHttpDownload.Left::heldBytes).sum();
         if (json) {
             var all = new LinkedHashMap<String, Object>();
             all.put("store", catalog.root().toString());
@@ -104,7 +104,7 @@ public final class LsCommand implements Callable<Integer> {
     }
 
     private void printForScripts(
-            List<StoreCatalog.Item> items, List<WebPart.Left> fromWeb, long own, StoreCatalog catalog) {
+            List<StoreCatalog.Item> items, List<PartialHttpDownload.Left> fromWeb, long own, StoreCatalog catalog) {
         for (StoreCatalog.Item item : items) {
             environment
                     .out()
@@ -124,7 +124,7 @@ public final class LsCommand implements Callable<Integer> {
                             item.elsewhere() ? "at " + item.path() + " " : "",
                             item.users().isEmpty() ? "" : "used for " + String.join(", ", item.users()));
         }
-        for (WebPart.Left left : fromWeb) {
+        for (PartialHttpDownload.Left left : fromWeb) {
             environment
                     .out()
                     .printf(
@@ -154,9 +154,9 @@ public final class LsCommand implements Callable<Integer> {
                         catalog.openIn().isEmpty() ? "" : ", open in " + catalog.openIn());
     }
 
-    private void print(List<LibraryModel> models) {
+    private void print(List<ExternalModel> models) {
         environment.out().println();
-        for (LibraryModel model : models) {
+        for (ExternalModel model : models) {
             environment
                     .out()
                     .printf(
@@ -170,7 +170,7 @@ public final class LsCommand implements Callable<Integer> {
         environment.println(models.size() + " in other programs' folders");
     }
 
-    private static Map<String, Object> described(LibraryModel model) {
+    private static Map<String, Object> described(ExternalModel model) {
         var file = new LinkedHashMap<String, Object>();
         file.put("name", model.name());
         file.put("program", model.program());
@@ -182,7 +182,7 @@ public final class LsCommand implements Callable<Integer> {
         return file;
     }
 
-    private static Map<String, Object> described(WebPart.Left left) {
+    private static Map<String, Object> described(PartialHttpDownload.Left left) {
         var file = new LinkedHashMap<String, Object>();
         file.put("name", left.name());
         file.put("path", left.path().toString());

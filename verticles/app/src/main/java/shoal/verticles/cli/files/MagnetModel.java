@@ -32,11 +32,11 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
-import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.hub.ExternalModelScanner;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufListing;
-import shoal.verticles.store.LookIn;
+import shoal.verticles.store.LocalFileFinder;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoreCatalog;
 import shoal.verticles.store.StoredFile;
@@ -78,7 +78,7 @@ final class MagnetModel {
         others.addAll(GgufListing.flat(environment.workingDirectory().toAbsolutePath())
                 .files()
                 .keySet());
-        others.addAll(new ModelLibraries(environment.variables()).files());
+        others.addAll(new ExternalModelScanner(environment.variables()).files());
         Path directory = store == null ? stored.writable() : store;
         if (Links.needsPublic(link) && !access.isPublic()) {
             try {
@@ -136,7 +136,7 @@ final class MagnetModel {
             List<Path> likely = others.stream()
                     .filter(file -> Links.needsPublic(link) || file.toString().endsWith(name))
                     .toList();
-            Optional<Metainfo> found = new LookIn(store, List.of(), () -> likely).identify(hashes().getFirst(), name);
+            Optional<Metainfo> found = new LocalFileFinder(store, List.of(), () -> likely).identify(hashes().getFirst(), name);
             if (found.isPresent()) {
                 store.begin(found.get(), 0);
             }

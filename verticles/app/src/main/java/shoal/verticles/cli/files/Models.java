@@ -19,14 +19,14 @@ import shoal.verticles.cli.machine.ListedModel;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.Links;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.Catalogue;
-import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.hub.ModelCatalogue;
+import shoal.verticles.hub.ExternalModelScanner;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.power.SleepLock;
 import shoal.verticles.progress.Progress;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 
 /** Resolves model names for commands and benches, with progress on standard error. */
 public final class Models {
@@ -139,7 +139,7 @@ public final class Models {
         String source = !Links.isMeant(name) && ofSwarm(name, environment) instanceof ListedModel listed
                 ? listed.entry().source()
                 : ModelName.withoutSecrets(name);
-        return Catalogue.withSampling(ownPreset(name, environment), source);
+        return ModelCatalogue.withSampling(ownPreset(name, environment), source);
     }
 
     /** As {@link ModelResolver#preset}. */
@@ -179,7 +179,7 @@ public final class Models {
         try (var _ = SleepLock.take(environment)) {
             return Links.isMeant(name)
                     ? find(name, environment, access, store)
-                    : new FoundModel(resolve(name, environment, Retries.PATIENCE));
+                    : new FoundModel(resolve(name, environment, RetryPolicy.PATIENCE));
         }
     }
 
@@ -210,7 +210,7 @@ public final class Models {
 
     private static @Nullable Path listed(Environment environment, String name) throws IOException {
         Path stored = StoredModels.of(environment.variables()).find(name);
-        return stored != null || new ModelLibraries(environment.variables()).find(name) == null
+        return stored != null || new ExternalModelScanner(environment.variables()).find(name) == null
                 ? stored
                 : resolve(name, environment);
     }

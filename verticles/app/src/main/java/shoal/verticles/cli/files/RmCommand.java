@@ -23,10 +23,10 @@ import shoal.codec.models.ModelList;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.StoreCatalog;
-import shoal.verticles.store.WebPart;
+import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -66,7 +66,7 @@ public final class RmCommand implements Callable<Integer> {
         MachineStore machine = store.machine().orElse(null);
         for (String file : files) {
             if (machine != null && meansModel(file, machine)) {
-                SwarmModels swarm = SwarmModels.of(environment, machine);
+                ModelApiClient swarm = ModelApiClient.of(environment, machine);
                 if (!(swarm.named(file).orElse(null) instanceof JsonNode model)) {
                     throw swarm.unknown(file);
                 }
@@ -77,7 +77,7 @@ public final class RmCommand implements Callable<Integer> {
                 throw new IOException("the swarm has no model " + file + "; shoal list shows what it has.");
             }
             StoreCatalog catalog = store.catalogOf(file);
-            WebPart.Left left = catalog.findFromWeb(file);
+            PartialHttpDownload.Left left = catalog.findFromWeb(file);
             if (left != null) {
                 catalog.remove(left);
                 tell(left.name(), "address_hash", left.hash(), left.heldBytes(), null);
@@ -106,7 +106,7 @@ public final class RmCommand implements Callable<Integer> {
                 || (isListed || machine.isRunning()) && !store.has(typed);
     }
 
-    private void removeModel(SwarmModels swarm, JsonNode model) throws IOException, InterruptedException {
+    private void removeModel(ModelApiClient swarm, JsonNode model) throws IOException, InterruptedException {
         String name = model.path("name").asString();
         swarm.delete(name, sourcesOnly);
         List<String> off = model.path("disks")

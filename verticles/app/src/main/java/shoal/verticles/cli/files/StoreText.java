@@ -7,17 +7,17 @@ import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
-import shoal.verticles.hub.LibraryModel;
+import shoal.verticles.hub.ExternalModel;
 import shoal.verticles.store.StoreCatalog;
 import shoal.verticles.store.StoredFile;
-import shoal.verticles.store.WebPart;
+import shoal.verticles.store.PartialHttpDownload;
 
 /** Lays a store's files out for a person, within the terminal's width. */
 final class StoreText {
     private StoreText() {}
 
     static String of(
-            List<StoreCatalog.Item> items, List<WebPart.Left> fromWeb, long ownBytes, Path root, TerminalSize size) {
+            List<StoreCatalog.Item> items, List<PartialHttpDownload.Left> fromWeb, long ownBytes, Path root, TerminalSize size) {
         var rows = new ArrayList<List<String>>(List.of(List.of("FILE", "SIZE", "NOTE")));
         for (StoreCatalog.Item item : items) {
             // A loan is a cache on its way to another machine.
@@ -37,7 +37,7 @@ final class StoreText {
                         + "\nshoal list shows your models by name. shoal ls --json has hashes and paths.");
     }
 
-    static String ofOthers(List<LibraryModel> models, TerminalSize size) {
+    static String ofOthers(List<ExternalModel> models, TerminalSize size) {
         var rows = new ArrayList<List<String>>(List.of(List.of("IN OTHER PROGRAMS", "SIZE", "PROGRAM")));
         models.forEach(model -> rows.add(List.of(model.name(), ByteSize.text(model.size()), model.program())));
         // These names are for typing, so none is cut short.

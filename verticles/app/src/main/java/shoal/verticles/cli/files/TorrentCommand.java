@@ -24,7 +24,7 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.KnownTorrents;
+import shoal.verticles.store.TorrentMetadataCache;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Hashes a file and writes its .torrent. */
@@ -75,7 +75,7 @@ public final class TorrentCommand implements Callable<Integer> {
         Metainfo metainfo = hash(environment, file);
         TorrentLink link = (isV2
                         ? TorrentLink.of(TorrentInfo.v2(metainfo), metainfo)
-                        : version.of(KnownTorrents.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()))))
+                        : version.of(TorrentMetadataCache.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()))))
                 .with(announce, List.of(), servers);
         String name = file.getFileName() + ".torrent";
         Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;

@@ -6,7 +6,7 @@ import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.store.KnownTorrents;
+import shoal.verticles.store.TorrentMetadataCache;
 
 /** Which of a file's three torrents a command writes or prints. */
 final class VersionOptions {
@@ -28,7 +28,7 @@ final class VersionOptions {
         return v2;
     }
 
-    TorrentLink of(KnownTorrents.Variants variants) {
+    TorrentLink of(TorrentMetadataCache.Variants variants) {
         return isV2() ? variants.v2() : v1 ? variants.v1() : variants.hybrid();
     }
 

@@ -20,17 +20,17 @@ import shoal.codec.metainfo.Pieces;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.HeaderWatch;
+import shoal.verticles.hub.EarlyHeaderCheck;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.FileWriter;
-import shoal.verticles.store.GgufLength;
+import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.GgufListing;
-import shoal.verticles.store.WebPart;
-import shoal.verticles.web.DownloadName;
+import shoal.verticles.store.PartialHttpDownload;
+import shoal.verticles.web.DownloadFileName;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 import shoal.verticles.web.WebClient;
 import shoal.verticles.web.WebResponse;
 
@@ -83,21 +83,21 @@ final class WebDownload {
         return run(client, Thread::sleep);
     }
 
-    Done run(WebClient client, Retries.Sleeper sleeper) throws IOException {
+    Done run(WebClient client, RetryPolicy.Sleeper sleeper) throws IOException {
         return run(client, sleeper, this::note);
     }
 
-    Done run(WebClient client, Retries.Sleeper sleeper, Retries.Listener waiting) throws IOException {
-        String name = DownloadName.of(address);
-        try (WebPart part = WebPart.take(store, address, folder.resolve(name))) {
+    Done run(WebClient client, RetryPolicy.Sleeper sleeper, RetryPolicy.Listener waiting) throws IOException {
+        String name = DownloadFileName.of(address);
+        try (PartialHttpDownload part = PartialHttpDownload.take(store, address, folder.resolve(name))) {
             if (namesModel()) {
                 requireFree(name);
             }
-            return run(client, new Retries(ResumableDownload.ATTEMPTS, sleeper, waiting), part);
+            return run(client, new RetryPolicy(ResumableDownload.ATTEMPTS, sleeper, waiting), part);
         }
     }
 
-    private Done run(WebClient client, Retries retries, WebPart part) throws IOException {
+    private Done run(WebClient client, RetryPolicy retries, PartialHttpDownload part) throws IOException {
         var target = new PartTarget(part);
         long received;
         try {
@@ -120,7 +120,7 @@ final class WebDownload {
 
     /** A model that the address names keeps that name whatever the server offers, so that a script knows where it will be. */
     private boolean namesModel() {
-        return GgufListing.isGgufName(DownloadName.of(address));
+        return GgufListing.isGgufName(DownloadFileName.of(address));
     }
 
     private void note(String line) {
@@ -175,13 +175,13 @@ final class WebDownload {
     }
 
     private final class PartTarget implements ResumableDownload.Target {
-        private final WebPart part;
+        private final PartialHttpDownload part;
         private String name = "";
         private boolean sizeIsStated;
-        private @Nullable HeaderWatch header;
+        private @Nullable EarlyHeaderCheck header;
         private @Nullable MerkleTree tree;
 
-        PartTarget(WebPart part) {
+        PartTarget(PartialHttpDownload part) {
             this.part = part;
         }
 
@@ -192,7 +192,7 @@ final class WebDownload {
 
         @Override
         public ResumableDownload.Resume resume() throws IOException {
-            WebPart.Left left = part.left();
+            PartialHttpDownload.Left left = part.left();
             // Without a validator the server cannot say whether it still has the same file.
             if (left == null || left.mark().isEmpty() || left.heldBytes() == 0) {
                 return new ResumableDownload.Resume(0, "");
@@ -203,7 +203,7 @@ final class WebDownload {
 
         @Override
         public void inspect(WebResponse response) throws IOException {
-            WebPart.Left left = part.left();
+            PartialHttpDownload.Left left = part.left();
             if (response.status() == 206 && left != null) {
                 name = Metainfo.checkName(left.name());
             } else {
@@ -226,8 +226,8 @@ final class WebDownload {
         }
 
         private String nameOf(WebResponse response) {
-            String offered = DownloadName.ofDisposition(response.header("Content-Disposition"));
-            return offered.isEmpty() || namesModel() ? DownloadName.of(address) : offered;
+            String offered = DownloadFileName.ofDisposition(response.header("Content-Disposition"));
+            return offered.isEmpty() || namesModel() ? DownloadFileName.of(address) : offered;
         }
 
         @Override
@@ -236,9 +236,9 @@ final class WebDownload {
                 part.begin(address, size, validator, name);
             }
             if (header == null) {
-                header = new HeaderWatch(name, part.path(), WebDownload.this::note);
+                header = new EarlyHeaderCheck(name, part.path(), WebDownload.this::note);
             }
-            WebPart.Left left = part.left();
+            PartialHttpDownload.Left left = part.left();
             long whole = size < 0 && left != null ? left.size() : size;
             sizeIsStated = whole >= 0;
             if (sizeIsStated) {
@@ -261,7 +261,7 @@ final class WebDownload {
         /** Without a stated length a closed connection looks like the end, but a model's header tells where that is. */
         private void requireWholeModel(long size) throws PermanentFailureException {
             try {
-                GgufLength.requireAll(part.path(), size);
+                GgufTruncationCheck.requireAll(part.path(), size);
             } catch (IOException cut) {
                 throw refusal(
                         "states no length and ended after " + size + " bytes, before the model's end. Either the"

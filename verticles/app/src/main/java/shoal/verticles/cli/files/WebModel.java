@@ -17,7 +17,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.web.FileRepair;
 import shoal.verticles.web.RemoteFile;
-import shoal.verticles.web.Retries;
+import shoal.verticles.web.RetryPolicy;
 import shoal.verticles.web.WebClient;
 
 /** Turns a web address into a file. Each address has a folder below the store, and is downloaded once. */
@@ -29,7 +29,7 @@ final class WebModel {
 
     private WebModel() {}
 
-    static Path resolve(String text, Environment environment, ProgressDisplay progress, Retries.Listener waiting)
+    static Path resolve(String text, Environment environment, ProgressDisplay progress, RetryPolicy.Listener waiting)
             throws IOException {
         URI address = WebAddress.parse(LinkText.clean(text));
         String key = Hash256.sha256(address.toString().getBytes(StandardCharsets.UTF_8))

@@ -7,17 +7,17 @@ import java.util.Locale;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.agents.CodingAgent;
 import shoal.verticles.forecast.SwarmCapacity;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.JsonNode;
 
 /** The model that a coding agent gets, and the context that the machines hold of it. */
 record AgentModel(String name, int context) {
 
     /** Loads the model, since only its placement tells the context. */
-    static AgentModel load(SwarmModels swarm, String name) throws IOException, InterruptedException {
-        SwarmModels.note(swarm.environment(), "Loading " + name + " …");
-        swarm.call("/api/generate", SwarmModels.about(name));
-        return new AgentModel(name, contextIn(swarm.call("/api/show", SwarmModels.about(name))));
+    static AgentModel load(ModelApiClient swarm, String name) throws IOException, InterruptedException {
+        ModelApiClient.note(swarm.environment(), "Loading " + name + " …");
+        swarm.call("/api/generate", ModelApiClient.about(name));
+        return new AgentModel(name, contextIn(swarm.call("/api/show", ModelApiClient.about(name))));
     }
 
     private static int contextIn(JsonNode shown) {
@@ -27,7 +27,7 @@ record AgentModel(String name, int context) {
     }
 
     /** The largest of the swarm's models that suits the agent. @throws IOException with each one's lack, and what to pull */
-    static AgentModel choose(SwarmModels swarm, CodingAgent agent, SwarmStoreOption store)
+    static AgentModel choose(ModelApiClient swarm, CodingAgent agent, SwarmStoreOption store)
             throws IOException, InterruptedException {
         var lacks = new StringBuilder();
         for (JsonNode entry : swarm.all().stream()
@@ -35,7 +35,7 @@ record AgentModel(String name, int context) {
                 .toList()) {
             String name = entry.path("name").asString();
             try {
-                JsonNode shown = swarm.call("/api/show", SwarmModels.about(name));
+                JsonNode shown = swarm.call("/api/show", ModelApiClient.about(name));
                 if (shown.path("capabilities")
                         .valueStream()
                         .noneMatch(each -> each.asString().equals("tools"))) {
@@ -65,15 +65,15 @@ record AgentModel(String name, int context) {
                 lacks.isEmpty() ? "" : " --model NAME takes any model."));
     }
 
-    private static String advice(SwarmModels swarm, CodingAgent agent, SwarmStoreOption store)
+    private static String advice(ModelApiClient swarm, CodingAgent agent, SwarmStoreOption store)
             throws IOException, InterruptedException {
         // Speeds are left out, since a quick model that is too small for an agent is of no use here.
         SwarmCapacity machines = Capacities.survey(swarm.environment(), store, List.of());
-        List<Catalogue.Entry> fitting = Catalogue.candidates("code").stream()
-                .map(Catalogue.Candidate::entry)
+        List<ModelCatalogue.Entry> fitting = ModelCatalogue.candidates("code").stream()
+                .map(ModelCatalogue.Candidate::entry)
                 .filter(entry -> machines.longestContext(entry) >= agent.leastContext)
                 .toList();
-        for (Catalogue.Entry entry : fitting) {
+        for (ModelCatalogue.Entry entry : fitting) {
             // Unless the context is set, a placement gives up no speed for it.
             if (swarm.named(entry.name()).isPresent()) {
                 return "shoal config set context " + agent.leastContext + " makes the room for " + entry.name() + ".";

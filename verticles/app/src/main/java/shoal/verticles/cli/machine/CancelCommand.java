@@ -31,7 +31,7 @@ public final class CancelCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         ObjectNode which = JsonMapper.shared()
                 .createObjectNode()
                 .put("id", id)

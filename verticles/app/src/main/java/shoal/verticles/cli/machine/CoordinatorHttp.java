@@ -45,13 +45,13 @@ public final class CoordinatorHttp {
     }
 
     /** The page that is named, or else that of the machine that runs here; empty if there is neither. */
-    public Optional<SwarmPage> find() throws IOException {
-        return SwarmPage.find(at, keyFile, store);
+    public Optional<SwarmHttpClient> find() throws IOException {
+        return SwarmHttpClient.find(at, keyFile, store);
     }
 
     /** The same, and last the usual address, at which a coordinator from a profile answers. */
-    public SwarmPage page() throws IOException {
-        return find().orElse(new SwarmPage(URI.create("http://127.0.0.1:8080/"), keyFile));
+    public SwarmHttpClient page() throws IOException {
+        return find().orElse(new SwarmHttpClient(URI.create("http://127.0.0.1:8080/"), keyFile));
     }
 
     /** The machine that runs here, if its swarm has one of these ids among its members. */

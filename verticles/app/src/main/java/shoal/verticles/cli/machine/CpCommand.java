@@ -52,14 +52,14 @@ public final class CpCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         String original = swarm.require(model).path("name").asString();
-        ObjectNode body = SwarmModels.about(name).put("from", original).put("system", system);
+        ObjectNode body = ModelApiClient.about(name).put("from", original).put("system", system);
         if (adapter != null) {
-            body.put("adapter", SwarmModels.forMachine(environment, adapter));
+            body.put("adapter", ModelApiClient.forMachine(environment, adapter));
         }
         if (draft != null) {
-            body.put("draft", SwarmModels.forMachine(environment, draft));
+            body.put("draft", ModelApiClient.forMachine(environment, draft));
         }
         for (Map.Entry<String, Double> each : parameters.entrySet()) {
             if (!each.getKey().equals("num_ctx") && !ModelPreset.takes(each.getKey(), each.getValue())) {

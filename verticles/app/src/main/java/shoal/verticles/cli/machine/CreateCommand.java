@@ -41,7 +41,7 @@ public final class CreateCommand extends ModelsCommand {
             description = "The type that safetensors after FROM are converted to, such as Q4_K_M.")
     private @Nullable String type;
 
-    private ObjectNode body = SwarmModels.about("");
+    private ObjectNode body = ModelApiClient.about("");
 
     CreateCommand(Environment environment) {
         super(environment);
@@ -50,7 +50,7 @@ public final class CreateCommand extends ModelsCommand {
 
     /** A faulty Modelfile starts no machine. */
     @Override
-    SwarmModels swarm() throws IOException, InterruptedException {
+    ModelApiClient swarm() throws IOException, InterruptedException {
         file = Files.isDirectory(file) ? file.resolve(USUAL) : file;
         Path ofNotepad = Path.of(file + ".txt");
         file = Files.notExists(file) && Files.exists(ofNotepad) ? ofNotepad : file;
@@ -59,7 +59,7 @@ public final class CreateCommand extends ModelsCommand {
                     file + " does not exist. Write one that begins with FROM MODEL, or name yours with -f FILE.");
         }
         try {
-            body = ModelfileText.read(TextFile.read(file), text -> SwarmModels.note(environment, text));
+            body = ModelfileText.read(TextFile.read(file), text -> ModelApiClient.note(environment, text));
         } catch (MalformedException wrong) {
             throw new MalformedException(file + ": " + wrong.getMessage(), wrong);
         }
@@ -74,7 +74,7 @@ public final class CreateCommand extends ModelsCommand {
                                 body.path(key).asString()));
             }
         }
-        return SwarmModels.starting(environment, store);
+        return ModelApiClient.starting(environment, store);
     }
 
     /** A path is relative to the Modelfile's folder. What is no file there is a model's name. */
@@ -98,7 +98,7 @@ public final class CreateCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         String original = swarm.obtain(body.path("from").asString() + (type == null ? "" : ":" + type), store);
         String made = swarm.create(name, body.put("from", original));
         environment.println(json ? swarm.require(name).toString() : made);

@@ -10,7 +10,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.codec.draft.SiblingSize;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 import tools.jackson.databind.JsonNode;
@@ -25,7 +25,7 @@ record DraftOffer(String name, long size, String command) {
      */
     static @Nullable DraftOffer of(JsonNode pulled, List<JsonNode> all, List<String> options) {
         long size = pulled.path("size").asLong(0);
-        Catalogue.Entry draft = Catalogue.draftFor(pulled.path("source").asString(""), size);
+        ModelCatalogue.Entry draft = ModelCatalogue.draftFor(pulled.path("source").asString(""), size);
         if (draft == null
                 || all.stream()
                         .anyMatch(each -> !each.path("state").asString("").equals("failed")

@@ -10,9 +10,9 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.gpu.GgmlInstaller;
 import shoal.verticles.gpu.GpuState;
 import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.machine.SavedSettings;
-import shoal.verticles.machine.Variables;
+import shoal.verticles.machine.EnvironmentSettings;
 import shoal.verticles.order.Order;
 
 /** Offers in a terminal to install ggml for a GPU that is idle without it. */
@@ -25,7 +25,7 @@ public record GpuOffer(Environment environment, Path store) {
                         store,
                         "",
                         "",
-                        reader -> new Variables(environment.variables()).applyAround(saved, reader))
+                        reader -> new EnvironmentSettings(environment.variables()).applyAround(saved, reader))
                 .profile()
                 .compute();
     }
@@ -72,7 +72,7 @@ public record GpuOffer(Environment environment, Path store) {
 
     /** Has the running machine try its GPU, and tells the result. One of an earlier version does not know that order. */
     public void tryNow(MachineStore machine) {
-        try (Orders orders = machine.orders();
+        try (AdminClient orders = machine.orders();
                 var display = new ProgressDisplay(environment)) {
             display.show("trying the GPU, which can take some minutes");
             String result = orders.give(new Order.TryGpu()).text();

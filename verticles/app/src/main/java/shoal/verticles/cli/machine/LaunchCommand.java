@@ -59,7 +59,7 @@ public final class LaunchCommand implements Callable<Integer> {
                                 .collect(Collectors.joining(", ")) + "."));
         File program = find(agent);
         CodingAgent.Checked checked = agent.check(arguments);
-        SwarmModels swarm = SwarmModels.starting(environment, store);
+        ModelApiClient swarm = ModelApiClient.starting(environment, store);
         AgentModel chosen = checked.model() instanceof String agentsChoice
                 ? AgentModel.load(
                         swarm, swarm.require(agentsChoice).path("name").asString())
@@ -73,7 +73,7 @@ public final class LaunchCommand implements Callable<Integer> {
         try {
             var endpoint = new SwarmEndpoint(swarm.page().base(), key, chosen.name(), chosen.context());
             ProcessBuilder command = agent.command(environment, program.toPath(), checked, endpoint, scratch);
-            SwarmModels.note(
+            ModelApiClient.note(
                     environment,
                     String.format(
                             Locale.ROOT,

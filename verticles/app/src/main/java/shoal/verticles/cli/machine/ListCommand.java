@@ -26,7 +26,7 @@ public final class ListCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         List<JsonNode> all = swarm.all();
         if (json) {
             all.forEach(environment::println);

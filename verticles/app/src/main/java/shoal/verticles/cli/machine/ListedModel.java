@@ -12,8 +12,8 @@ import shoal.codec.member.Member;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.hub.ModelPreview;
-import shoal.verticles.membership.ModelBook;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.ModelListRecord;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import shoal.verticles.store.StoreCatalog;
 
@@ -21,7 +21,7 @@ import shoal.verticles.store.StoreCatalog;
 public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles files) {
     /** Null if the machine's swarm has no model of that name. */
     public static @Nullable ListedModel find(MachineStore machine, String typed) {
-        ModelBook book = machine.book().models();
+        ModelListRecord book = machine.book().models();
         return new ModelName(typed)
                                         .amongFiles(book.all())
                                         .flatMap(model -> book.list().find(model.name()))
@@ -34,7 +34,7 @@ public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles fil
 
     /** The file, or the first of its parts, if all of it is on this machine. */
     public Optional<Path> wholeFile() throws IOException {
-        Path node = SwarmBook.files(machine.path());
+        Path node = LocalSwarmRecords.files(machine.path());
         List<StoreCatalog.Item> items = Files.isDirectory(node)
                 ? StoreCatalog.open(node, node.resolve("shards")).items()
                 : List.of();

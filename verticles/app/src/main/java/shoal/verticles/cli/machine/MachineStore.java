@@ -13,8 +13,8 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.Orders;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.machine.AdminClient;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -22,7 +22,7 @@ import shoal.verticles.order.Reply;
 /**
  * The store of this machine's swarm. {@code --store} and SHOAL_STORE may name that folder, or the one that has it as {@code up} or {@code join}.
  */
-public record MachineStore(Environment environment, Path path, SwarmBook book) {
+public record MachineStore(Environment environment, Path path, LocalSwarmRecords book) {
     public static final String OWNER = "up";
     public static final String MEMBER = "join";
 
@@ -50,7 +50,7 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
         places.add(root(environment, named));
         var found = new ArrayList<MachineStore>();
         for (Path place : places) {
-            SwarmBook.open(place)
+            LocalSwarmRecords.open(place)
                     .map(book -> new MachineStore(environment, place, book))
                     .filter(store -> place.equals(named) || List.of(commands).contains(store.command()))
                     .ifPresent(found::add);
@@ -76,7 +76,7 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
                 && Files.exists(other)
                 && (command.equals(OWNER)
                         ? new SwarmStore(other).resumable().isPresent()
-                        : SwarmBook.open(other).isEmpty());
+                        : LocalSwarmRecords.open(other).isEmpty());
         return find(environment, named, command)
                 .map(MachineStore::path)
                 .orElse(named != null ? named : hasLeft ? other : usual);
@@ -111,7 +111,7 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
     }
 
     public boolean isRunning() throws IOException {
-        return Orders.isRunning(path);
+        return AdminClient.isRunning(path);
     }
 
     public void requireRunning() throws IOException {
@@ -122,13 +122,13 @@ public record MachineStore(Environment environment, Path path, SwarmBook book) {
     }
 
     /** @throws IOException if nothing runs there */
-    public Orders orders() throws IOException {
+    public AdminClient orders() throws IOException {
         requireRunning();
-        return new Orders(environment, path, "shoal " + Version.number());
+        return new AdminClient(environment, path, "shoal " + Version.number());
     }
 
     public <R extends Reply> R give(Order<R> order) throws IOException {
-        try (Orders orders = orders()) {
+        try (AdminClient orders = orders()) {
             return orders.give(order);
         }
     }

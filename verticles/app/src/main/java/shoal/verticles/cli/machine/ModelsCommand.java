@@ -24,10 +24,10 @@ abstract class ModelsCommand implements Callable<Integer> {
         store = new SwarmStoreOption(environment);
     }
 
-    abstract void run(SwarmModels swarm) throws IOException, InterruptedException;
+    abstract void run(ModelApiClient swarm) throws IOException, InterruptedException;
 
-    SwarmModels swarm() throws IOException, InterruptedException {
-        return SwarmModels.of(environment, store.find());
+    ModelApiClient swarm() throws IOException, InterruptedException {
+        return ModelApiClient.of(environment, store.find());
     }
 
     @Override

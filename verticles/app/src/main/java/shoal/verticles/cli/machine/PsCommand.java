@@ -30,7 +30,7 @@ public final class PsCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         JsonNode all = swarm.page().get("loads").path("models");
         JsonNode requests = requests(swarm);
         all.forEach(model -> addRequests(model.asObject(), requests));
@@ -53,11 +53,11 @@ public final class PsCommand extends ModelsCommand {
     }
 
     /** A machine that still runs an older Shoal can list its models all the same. */
-    private JsonNode requests(SwarmModels swarm) throws InterruptedException {
+    private JsonNode requests(ModelApiClient swarm) throws InterruptedException {
         try {
             return swarm.requests();
         } catch (IOException refused) {
-            SwarmModels.note(environment, "No requests are listed: " + refused.getMessage());
+            ModelApiClient.note(environment, "No requests are listed: " + refused.getMessage());
             return OrderCodec.json(RequestList.EMPTY);
         }
     }

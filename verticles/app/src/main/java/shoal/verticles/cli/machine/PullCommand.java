@@ -31,7 +31,7 @@ public final class PullCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         for (String model : models) {
             JsonNode entry = swarm.pull(model, json);
             if (withDraft && !entry.path("has_draft_file").asBoolean(false)) {
@@ -58,7 +58,7 @@ public final class PullCommand extends ModelsCommand {
         }
     }
 
-    private static JsonNode addDraftFile(Environment environment, SwarmModels swarm, String typed, JsonNode pulled)
+    private static JsonNode addDraftFile(Environment environment, ModelApiClient swarm, String typed, JsonNode pulled)
             throws IOException, InterruptedException {
         String name = pulled.path("name").asString();
         if (!(DraftOffer.draftFile(environment, typed, pulled) instanceof ModelResolver.DraftFile file)) {
@@ -66,13 +66,13 @@ public final class PullCommand extends ModelsCommand {
                     "the swarm has " + name
                             + ", but no draft file of Gemma 4 was found with it. If you have one: shoal cp MODEL NAME --draft FILE");
         }
-        SwarmModels.note(environment, "adding " + file.name() + " (" + ByteSize.text(file.size()) + ")");
-        String _ = swarm.create(name, SwarmModels.about(name).put("from", name).put("draft", file.name()));
+        ModelApiClient.note(environment, "adding " + file.name() + " (" + ByteSize.text(file.size()) + ")");
+        String _ = swarm.create(name, ModelApiClient.about(name).put("from", name).put("draft", file.name()));
         return swarm.require(name);
     }
 
     @Override
-    SwarmModels swarm() throws IOException, InterruptedException {
-        return SwarmModels.starting(environment, store);
+    ModelApiClient swarm() throws IOException, InterruptedException {
+        return ModelApiClient.starting(environment, store);
     }
 }

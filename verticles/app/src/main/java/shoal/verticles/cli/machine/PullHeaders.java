@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
-import shoal.verticles.machine.Variables;
+import shoal.verticles.machine.EnvironmentSettings;
 import shoal.verticles.order.Order;
-import shoal.verticles.web.Tokens;
+import shoal.verticles.web.BearerTokens;
 
 /** A pull runs in the machine, which has the variables of its own start. This brings it the shell's token, and tells what else differs. */
 final class PullHeaders {
@@ -33,7 +33,7 @@ final class PullHeaders {
         } catch (IOException earlierVersion) {
             return headers;
         }
-        SortedMap<String, String> here = new Variables(shell).ofDownloads();
+        SortedMap<String, String> here = new EnvironmentSettings(shell).ofDownloads();
         var differing = new ArrayList<String>();
         for (Map.Entry<String, String> each : here.entrySet()) {
             if (!there.getOrDefault(each.getKey(), "").equals(each.getValue())) {
@@ -59,7 +59,7 @@ final class PullHeaders {
                     .findFirst()
                     .ifPresent(name -> headers.put(
                             LocalProof.TOKEN_HEADER,
-                            Tokens.parse(shell.getOrDefault(name, "").strip(), name)));
+                            BearerTokens.parse(shell.getOrDefault(name, "").strip(), name)));
         }
         return headers;
     }

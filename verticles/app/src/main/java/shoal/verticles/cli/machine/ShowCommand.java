@@ -39,13 +39,13 @@ public final class ShowCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         JsonNode entry = swarm.require(model);
         if (List.of("pulling", "failed").contains(entry.path("state").asString())) {
             throw new IOException(ListCommand.trouble(entry));
         }
         ObjectNode shown = ((ObjectNode) swarm.call(
-                        "/api/show", SwarmModels.about(entry.path("name").asString())))
+                        "/api/show", ModelApiClient.about(entry.path("name").asString())))
                 .setAll((ObjectNode) entry);
         String part =
                 template ? "template" : modelfile ? "modelfile" : parameters ? "parameters" : system ? "system" : null;

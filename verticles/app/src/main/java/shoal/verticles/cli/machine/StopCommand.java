@@ -26,12 +26,12 @@ public final class StopCommand extends ModelsCommand {
     }
 
     @Override
-    void run(SwarmModels swarm) throws IOException, InterruptedException {
+    void run(ModelApiClient swarm) throws IOException, InterruptedException {
         String name = swarm.require(model).path("name").asString();
         if (force) {
-            SwarmModels.note(environment, RequestText.cancelled(swarm.cancel(SwarmModels.about(name))));
+            ModelApiClient.note(environment, RequestText.cancelled(swarm.cancel(ModelApiClient.about(name))));
         }
-        swarm.call("/api/generate", SwarmModels.about(name).put("keep_alive", 0));
+        swarm.call("/api/generate", ModelApiClient.about(name).put("keep_alive", 0));
         Optional<JsonNode> left = swarm.page()
                 .get("loads")
                 .path("models")
@@ -47,7 +47,7 @@ public final class StopCommand extends ModelsCommand {
         }
         environment.println(
                 json
-                        ? SwarmModels.about(name)
+                        ? ModelApiClient.about(name)
                                 .put("unloaded", left.isEmpty())
                                 .toString()
                         : ErrorLine.printable(

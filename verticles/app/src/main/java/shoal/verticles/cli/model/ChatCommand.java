@@ -41,7 +41,7 @@ import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
-import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelfileText;
 import shoal.verticles.launcher.TemplateFile;
@@ -297,7 +297,7 @@ public final class ChatCommand implements Callable<Integer> {
         }
 
         @Override
-        SwarmModels swarm() throws IOException {
+        ModelApiClient swarm() throws IOException {
             throw new IOException("this model runs in no swarm. To save chats and change models, start with: shoal run "
                     + named.model());
         }

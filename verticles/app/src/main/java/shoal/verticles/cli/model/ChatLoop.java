@@ -11,7 +11,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.ShowCommand;
-import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
@@ -302,7 +302,7 @@ final class ChatLoop {
     private void load(String typed) throws IOException, InterruptedException {
         String name = conversation.swarm().require(typed).path("name").asString();
         JsonNode saved =
-                conversation.swarm().call("/api/show", SwarmModels.about(name)).path("messages");
+                conversation.swarm().call("/api/show", ModelApiClient.about(name)).path("messages");
         conversation.use(name);
         settings.system = null; // It would hide the one that was saved.
         conversation.reset();
@@ -313,10 +313,10 @@ final class ChatLoop {
 
     /** The model's own messages are saved too, since they went before these. */
     private void save(String name) throws IOException, InterruptedException {
-        SwarmModels swarm = conversation.swarm();
+        ModelApiClient swarm = conversation.swarm();
         JsonNode model = conversation.describe();
         String from = swarm.require(model.path("name").asString()).path("name").asString();
-        ObjectNode body = SwarmModels.about(name).put("from", from).put("system", settings.system);
+        ObjectNode body = ModelApiClient.about(name).put("from", from).put("system", settings.system);
         ArrayNode messages = body.set("parameters", settings.parameters()).putArray("messages");
         model.path("messages").forEach(messages::add);
         conversation.messages.stream()

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
-import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
@@ -53,7 +53,7 @@ abstract class Conversation {
     abstract JsonNode describe() throws IOException, InterruptedException;
 
     /** @throws IOException if the model runs in no swarm */
-    abstract SwarmModels swarm() throws IOException;
+    abstract ModelApiClient swarm() throws IOException;
 
     /** Goes on with another model of the swarm. */
     abstract void use(String model);

@@ -39,7 +39,7 @@ import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
@@ -325,7 +325,7 @@ public final class GenerateCommand implements Callable<Integer> {
     }
 
     /** HTTP tells no token ids. */
-    private Map<String, Object> atPage(SwarmPage page, PrintStream out, Sampling sampling)
+    private Map<String, Object> atPage(SwarmHttpClient page, PrintStream out, Sampling sampling)
             throws IOException, InterruptedException {
         requireNone(Stream.of("--secret-file", "--logprobs"), "go with --at HOST:PORT, a coordinator's QUIC address");
         ObjectNode body = SwarmRequest.withStops(samplingOptions.fields(sampling), stop)

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.TerminalSize;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.environment.Environment;
 
 /** Says why a request waits, for its model or in mid-answer: on a terminal in a line that goes again, and else on standard error. */
@@ -25,12 +25,12 @@ final class LoadNotice implements AutoCloseable {
     private boolean isInLine;
     private volatile boolean ended;
 
-    LoadNotice(Environment environment, SwarmPage page, String model) {
+    LoadNotice(Environment environment, SwarmHttpClient page, String model) {
         this.environment = environment;
         asking = Thread.ofPlatform().daemon().name("load notice").start(() -> follow(page, model));
     }
 
-    private void follow(SwarmPage page, String model) {
+    private void follow(SwarmHttpClient page, String model) {
         try {
             while (!ended) {
                 Thread.sleep(INTERVAL);

@@ -16,7 +16,7 @@ import shoal.codec.draft.SiblingSize;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.store.GgufListing;
 
 /** The draft model of a command that computes in its own process: a named one, or the smallest sibling at hand for which there is memory. */
@@ -88,7 +88,7 @@ final class LocalSibling implements SiblingDrafter {
         return Stream.concat(
                         Stream.ofNullable(file.path().toAbsolutePath().getParent()),
                         Stream.of(store, store.resolve("up"), store.resolve("join"))
-                                .map(ModelBook::pulledLinks))
+                                .map(ModelListRecord::pulledLinks))
                 .flatMap(folder -> GgufListing.flat(folder).files().entrySet().stream())
                 .filter(each -> SiblingSize.isSmallEnough(
                         each.getValue().size(), large.header().dataEnd()))

@@ -26,7 +26,7 @@ import picocli.CommandLine.Spec;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.config.DefaultStore;
-import shoal.verticles.disk.CacheFolder;
+import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
 import tools.jackson.databind.json.JsonMapper;
@@ -104,7 +104,7 @@ public final class PrefixCommand implements Runnable {
 
         /** Unlike {@code Files.walk}, it bears a running machine's files that vanish meanwhile. */
         private static void findKept(Path folder, int depth, Set<Path> found) {
-            if (folder.endsWith(CacheFolder.NAME)) {
+            if (folder.endsWith(KvCacheFolder.NAME)) {
                 found.add(folder);
             }
             if (depth > 0

@@ -18,7 +18,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.RunningNote;
+import shoal.verticles.launcher.PidFile;
 import shoal.verticles.prefix.RemotePrefillClient;
 import shoal.verticles.prefix.DiskPrefixSource;
 
@@ -91,8 +91,8 @@ final class PrefixOptions {
         }
         for (Path root : List.of(store, Path.of(DefaultStore.NAME))) {
             for (String command : List.of("join", "up")) {
-                Optional<RunningNote> note =
-                        RunningNote.read(root.resolve(command).resolve("node"));
+                Optional<PidFile> note =
+                        PidFile.read(root.resolve(command).resolve("node"));
                 if (note.isPresent()) {
                     String secret = note.get().secretFile();
                     return new Target(note.get().quic(), secret == null ? null : Path.of(secret));

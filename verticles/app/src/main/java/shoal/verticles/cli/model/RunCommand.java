@@ -21,7 +21,7 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.GpuOffer;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.cli.machine.SwarmModels;
+import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
@@ -88,10 +88,10 @@ public final class RunCommand implements Callable<Integer> {
         String piped = isPicture || input.bytes.length == 0 ? "" : input.text(environment, chosen);
         String typed = String.join(" ", words);
         String prompt = Stream.of(piped, typed).filter(part -> !part.isBlank()).collect(Collectors.joining("\n\n"));
-        SwarmModels swarm = SwarmModels.starting(environment, store);
+        ModelApiClient swarm = ModelApiClient.starting(environment, store);
         offerGgml(store.find());
         String name = swarm.obtain(model, store);
-        ObjectNode fields = SwarmModels.about(name).put("keep_alive", settings.keepAlive);
+        ObjectNode fields = ModelApiClient.about(name).put("keep_alive", settings.keepAlive);
         var conversation = new SwarmConversation(
                 environment,
                 swarm.page(),
@@ -113,7 +113,7 @@ public final class RunCommand implements Callable<Integer> {
         try (var _ = new LoadNotice(environment, swarm.page(), name)) {
             swarm.call(
                     "/api/generate",
-                    SwarmModels.about(name).put("keep_alive", isPiped || !words.isEmpty() ? settings.keepAlive : null));
+                    ModelApiClient.about(name).put("keep_alive", isPiped || !words.isEmpty() ? settings.keepAlive : null));
         }
         if (!isPiped && words.isEmpty()) {
             new ChatLoop(environment, conversation).converse(_ -> {});
@@ -132,7 +132,7 @@ public final class RunCommand implements Callable<Integer> {
         List<String> own = store.findIfAny().map(MachineStore::modelNames).orElse(List.of());
         if (!own.isEmpty()) {
             environment.println(
-                    TerminalSize.now(environment).wrap("You have: ", ErrorLine.printable(SwarmModels.some(own)))
+                    TerminalSize.now(environment).wrap("You have: ", ErrorLine.printable(ModelApiClient.some(own)))
                             + "\n");
         }
         List<ModelRecommendation> picks = ModelRecommendation.of(Capacities.survey(environment, store, ModelRecommendation.needs()));
@@ -147,7 +147,7 @@ public final class RunCommand implements Callable<Integer> {
         return CommandLine.ExitCode.USAGE;
     }
 
-    private int embed(SwarmModels swarm, ObjectNode fields, String text) throws IOException, InterruptedException {
+    private int embed(ModelApiClient swarm, ObjectNode fields, String text) throws IOException, InterruptedException {
         if (text.isEmpty()) {
             throw new IOException(
                     model + " does not chat; it turns a text into a vector. Give one: shoal run " + model + " TEXT");

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.machine.SwarmModels;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.ModelApiClient;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.image.ImageFile;
 import tools.jackson.databind.JsonNode;
@@ -26,14 +26,14 @@ final class SwarmConversation extends Conversation {
     private static final Pattern CONTEXT_LINE = Pattern.compile("(?m)^num_ctx ([1-9]\\d{0,8})$");
 
     private final Environment environment;
-    private final SwarmPage page;
+    private final SwarmHttpClient page;
     private final ObjectNode fields;
     private final List<Object> waitingImages = new ArrayList<>();
     private @Nullable Thread listening;
     private String toldContext = "";
 
     /** @param fields of each request, unless the settings have others */
-    SwarmConversation(Environment environment, SwarmPage page, ObjectNode fields, ChatSettings settings) {
+    SwarmConversation(Environment environment, SwarmHttpClient page, ObjectNode fields, ChatSettings settings) {
         this.environment = environment;
         super(environment, settings);
         this.page = page;
@@ -42,12 +42,12 @@ final class SwarmConversation extends Conversation {
 
     @Override
     JsonNode describe() throws IOException, InterruptedException {
-        return swarm().call("/api/show", SwarmModels.about(fields.path("model").asString()));
+        return swarm().call("/api/show", ModelApiClient.about(fields.path("model").asString()));
     }
 
     @Override
-    SwarmModels swarm() {
-        return new SwarmModels(environment, page);
+    ModelApiClient swarm() {
+        return new ModelApiClient(environment, page);
     }
 
     @Override

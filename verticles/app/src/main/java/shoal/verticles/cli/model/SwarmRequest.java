@@ -12,7 +12,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParseResult;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
@@ -41,8 +41,8 @@ final class SwarmRequest {
      * @param at null or empty for this machine
      * @param otherwise what to do if none runs here
      */
-    SwarmPage page(@Nullable String at, String otherwise) throws IOException {
-        return SwarmPage.find(at, keyFile, store)
+    SwarmHttpClient page(@Nullable String at, String otherwise) throws IOException {
+        return SwarmHttpClient.find(at, keyFile, store)
                 .orElseThrow(() -> new ProfileException(
                         "no swarm runs here. Start one with shoal up MODEL or shoal join, or " + otherwise + "."));
     }

@@ -20,10 +20,10 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.RunningNote;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.launcher.PidFile;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.machine.SettingNames;
-import shoal.verticles.machine.Variables;
+import shoal.verticles.machine.EnvironmentSettings;
 import shoal.verticles.order.Order;
 import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
@@ -77,7 +77,7 @@ final class Background {
                 .createObjectNode()
                 .put("pid", ProcessHandle.current().pid());
         words.stream().skip(WORDS_BEFORE_OPTIONS).forEach(note.putArray("options")::add);
-        new Variables(environment.variables()).names().forEach(note.putArray("variables")::add);
+        new EnvironmentSettings(environment.variables()).names().forEach(note.putArray("variables")::add);
         note.put("directory", environment.workingDirectory().toAbsolutePath().toString());
         try {
             AtomicFile.write(store.resolve(START_NOTE), note.toString(), AtomicFile.Option.OWNER_ONLY);
@@ -89,7 +89,7 @@ final class Background {
     /** The options of the running machine; empty if it runs in a terminal, or is of an earlier version. */
     Optional<List<String>> options() throws IOException {
         JsonNode note = startNote();
-        return Orders.process(machine.path())
+        return AdminClient.process(machine.path())
                 .filter(process -> process.pid() == note.path("pid").asLong(0))
                 .map(_ -> note.path("options")
                         .valueStream()
@@ -126,7 +126,7 @@ final class Background {
 
     void tellLostVariables(Start how) throws IOException {
         var lost = new TreeSet<>(variables());
-        lost.removeAll(new Variables(environment.variables()).names());
+        lost.removeAll(new EnvironmentSettings(environment.variables()).names());
         if (!how.asService && !lost.isEmpty()) {
             Terminal.printWrapped(
                     environment,
@@ -227,7 +227,7 @@ final class Background {
                         environment.note(line);
                         return false;
                     }
-                    if (line.endsWith(RunningNote.UNWRITTEN)) {
+                    if (line.endsWith(PidFile.UNWRITTEN)) {
                         throw new IOException(line.replaceFirst("^WARN +", ""));
                     }
                     out.println(line);

@@ -33,8 +33,8 @@ import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingNames;
 import shoal.verticles.machine.SettingScope;
-import shoal.verticles.machine.Variables;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.machine.EnvironmentSettings;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
@@ -173,12 +173,12 @@ public final class ConfigCommand implements Callable<Integer> {
     private ProfileReader own(SavedSettings saved) {
         ProfileReader reader = MachineSettings.defaults(environment)
                 .storeDirectory(saved.file().resolveSibling("."));
-        new Variables(environment.variables()).applyAround(saved, reader);
+        new EnvironmentSettings(environment.variables()).applyAround(saved, reader);
         return reader;
     }
 
     private String variable(SavedSettings saved, String key) {
-        return ofOwner().containsKey(key) ? "" : new Variables(environment.variables()).deciding(key, saved);
+        return ofOwner().containsKey(key) ? "" : new EnvironmentSettings(environment.variables()).deciding(key, saved);
     }
 
     private void list(SavedSettings saved) {
@@ -344,6 +344,6 @@ public final class ConfigCommand implements Callable<Integer> {
     private void sign(MachineStore signer, String key, JsonNode value) throws IOException {
         signer.give(new Order.Configure(key, value));
         machine = new MachineStore(
-                environment, signer.path(), SwarmBook.open(signer.path()).orElseThrow());
+                environment, signer.path(), LocalSwarmRecords.open(signer.path()).orElseThrow());
     }
 }

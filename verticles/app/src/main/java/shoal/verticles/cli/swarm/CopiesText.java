@@ -10,7 +10,7 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.models.ModelCopies;
+import shoal.verticles.models.ModelReplicationReport;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
@@ -72,7 +72,7 @@ final class CopiesText {
             throws IOException {
         List<String> lost = (machine.isRunning()
                         ? machine.give(new Order.Members()).copies()
-                        : ModelCopies.remembered(machine.book()))
+                        : ModelReplicationReport.remembered(machine.book()))
                 .stream()
                         .filter(model -> model.lostWith().contains(member))
                         .map(Reply.Copies::model)

@@ -60,8 +60,8 @@ import shoal.verticles.lan.WslNat;
 import shoal.verticles.launcher.JoinCheck;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.RouterCheck;
-import shoal.verticles.launcher.RunningNote;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.launcher.PidFile;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.quic.SocketBuffers;
 import shoal.verticles.service.UserService;
@@ -452,7 +452,7 @@ public final class DoctorCommand implements Callable<Integer> {
     private boolean isOwnPort(int port) {
         try {
             return store.findIfAny().orElse(null) instanceof MachineStore machine
-                    && RunningNote.read(SwarmBook.files(machine.path()))
+                    && PidFile.read(LocalSwarmRecords.files(machine.path()))
                             .filter(note -> note.quic().port() == port)
                             .isPresent();
         } catch (IOException unreadable) {

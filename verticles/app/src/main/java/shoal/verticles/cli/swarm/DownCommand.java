@@ -11,7 +11,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.DrainWait;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.service.Restarts;
 
 /** Ends the machine, as Ctrl-C in its terminal would. */
@@ -51,7 +51,7 @@ public final class DownCommand implements Callable<Integer> {
             throws IOException, InterruptedException {
         try (var display = new ProgressDisplay(environment)) {
             awaitAnswers(display, machine, limit);
-            ProcessHandle process = Orders.process(machine.path()).orElse(null);
+            ProcessHandle process = AdminClient.process(machine.path()).orElse(null);
             boolean wouldRestart = Restarts.end(machine.path());
             if (process == null) {
                 return wouldRestart;
@@ -67,7 +67,7 @@ public final class DownCommand implements Callable<Integer> {
             throws IOException, InterruptedException {
         if (machine.isRunning()) {
             display.show("ending");
-            try (Orders orders = machine.orders()) {
+            try (AdminClient orders = machine.orders()) {
                 DrainWait.await(
                         order -> orders.give(order, DrainWait.ORDER_TIMEOUT),
                         limit,

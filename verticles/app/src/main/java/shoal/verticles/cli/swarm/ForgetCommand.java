@@ -19,7 +19,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.prefix.PrefixStore;
 
@@ -47,7 +47,7 @@ public final class ForgetCommand implements Callable<Integer> {
 
     private record Kept(SwarmStore store, SwarmStore.Aside swarm) {
         String name() {
-            return swarm.book() instanceof SwarmBook book
+            return swarm.book() instanceof LocalSwarmRecords book
                     ? book.roster().charter().name()
                     : "unknown";
         }

@@ -28,7 +28,7 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.InstallLine;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -213,7 +213,7 @@ public final class InviteCommand implements Callable<Integer> {
                         : "\nOn Windows, paste this one into PowerShell instead:\n\n" + powershell);
     }
 
-    private void list(SwarmBook book) {
+    private void list(LocalSwarmRecords book) {
         long now = book.clock().instant().getEpochSecond();
         ArrayNode all = InvitationText.list(new Administrator(book).ledger(), book.roster(), now);
         environment.println(json ? all.toString() : InvitationText.table(all, now));
@@ -231,7 +231,7 @@ public final class InviteCommand implements Callable<Integer> {
                 if (lock == null) {
                     throw new IOException("this machine's swarm is still starting. Try again in a moment.");
                 }
-                new Administrator(SwarmBook.open(found.path()).orElseThrow()).withdraw(tickets);
+                new Administrator(LocalSwarmRecords.open(found.path()).orElseThrow()).withdraw(tickets);
             }
         }
         List<String> ids = meant.stream().map(entry -> entry.invitation().id()).toList();
@@ -253,7 +253,7 @@ public final class InviteCommand implements Callable<Integer> {
         }
     }
 
-    private static List<Ledger.Entry> meant(SwarmBook book, String typed) {
+    private static List<Ledger.Entry> meant(LocalSwarmRecords book, String typed) {
         List<Ledger.Entry> all = new Administrator(book).ledger().entries();
         if (typed.equalsIgnoreCase("all")) {
             long now = book.clock().instant().getEpochSecond();

@@ -30,11 +30,11 @@ import shoal.verticles.launcher.Machine;
 import shoal.verticles.machine.HomeNetwork;
 import shoal.verticles.machine.InvitedMembership;
 import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.Orders;
-import shoal.verticles.machine.Redemption;
-import shoal.verticles.machine.RoleStores;
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.models.SwarmChange;
+import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.InvitationRedemption;
+import shoal.verticles.machine.RoleStoreMigration;
+import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.models.SwarmSwitchMigration;
 import shoal.verticles.store.ModelSplitter;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
@@ -127,16 +127,16 @@ public final class JoinCommand implements Callable<Integer> {
             DownCommand.end(environment, member); // That member may have founded a successor.
         }
         MachineSettings settings = machineOptions.settings(MachineStore.MEMBER, Map.of());
-        if (Orders.isRunning(settings.store())) {
+        if (AdminClient.isRunning(settings.store())) {
             throw new ProfileException("another shoal join or shoal up uses " + settings.store()
                     + ". End it with shoal down, or pass --store DIR.");
         }
         MachineOptions.quiet(environment);
-        RoleStores.migrate(settings.store());
-        boolean isNew = SwarmBook.open(settings.store()).isEmpty();
-        SwarmBook book = membership(code, settings);
+        RoleStoreMigration.migrate(settings.store());
+        boolean isNew = LocalSwarmRecords.open(settings.store()).isEmpty();
+        LocalSwarmRecords book = membership(code, settings);
         if (brings) {
-            new SwarmChange(settings.store()).bring(book);
+            new SwarmSwitchMigration(settings.store()).bring(book);
         }
         MachineOptions.enter(environment, settings.store(), book.owner(), isNew);
         if (ending != null) {
@@ -162,15 +162,15 @@ public final class JoinCommand implements Callable<Integer> {
         }
     }
 
-    private SwarmBook membership(@Nullable InvitationCode given, MachineSettings settings) throws IOException {
-        SwarmBook before = SwarmBook.open(settings.store()).orElse(null);
+    private LocalSwarmRecords membership(@Nullable InvitationCode given, MachineSettings settings) throws IOException {
+        LocalSwarmRecords before = LocalSwarmRecords.open(settings.store()).orElse(null);
         if (before == null
                 || given != null
                         && !given.isOf(before.owner())
                         && new MachineStore(environment, settings.store(), before).isAlone()) {
             InvitationCode code = given == null ? ask(settings) : given;
             environment.println("asking the swarm's owner …");
-            return Redemption.redeem(environment, code, !noStandby, settings);
+            return InvitationRedemption.redeem(environment, code, !noStandby, settings);
         }
         String name = before.roster().charter().name();
         if (before.isOwner()) {
@@ -188,10 +188,10 @@ public final class JoinCommand implements Callable<Integer> {
         try { // The code may be for another right, or for a machine that was removed while it was off.
             boolean keepsItsName = machineOptions.name() == null
                     && before.roster().member(before.machine()).isPresent();
-            SwarmBook book = Redemption.redeem(
+            LocalSwarmRecords book = InvitationRedemption.redeem(
                     environment, given, !noStandby, keepsItsName ? settings.named(before.name()) : settings);
             if (!book.owner().equals(before.owner()) && given.isOf(book.owner())) {
-                new SwarmChange(settings.store()).carryOver(book.owner());
+                new SwarmSwitchMigration(settings.store()).carryOver(book.owner());
                 Terminal.printWrapped(
                         environment,
                         "\"" + name + "\" goes on under "
@@ -206,11 +206,11 @@ public final class JoinCommand implements Callable<Integer> {
         }
     }
 
-    private static String withPeople(SwarmBook own) {
+    private static String withPeople(LocalSwarmRecords own) {
         return own.people().isOpen() ? ", whose people keep their keys" : "";
     }
 
-    private static boolean isOfFellow(InvitationCode code, SwarmBook book) {
+    private static boolean isOfFellow(InvitationCode code, LocalSwarmRecords book) {
         return !code.isOf(book.owner()) && book.roster().members().stream().anyMatch(member -> code.isOf(member.id()));
     }
 
@@ -235,7 +235,7 @@ public final class JoinCommand implements Callable<Integer> {
         return parse(line);
     }
 
-    private int run(MachineSettings settings, SwarmBook book) throws IOException, InterruptedException {
+    private int run(MachineSettings settings, LocalSwarmRecords book) throws IOException, InterruptedException {
         VectorModule.requireFor(settings.profile().compute().kernels());
         MachineOptions.logByNames(environment, book);
         var console = new MemberConsole(environment, book);

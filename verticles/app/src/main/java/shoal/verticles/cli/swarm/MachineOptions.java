@@ -37,13 +37,13 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.LogSettings;
 import shoal.verticles.machine.HomeNetwork;
 import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.machine.ProxyPorts;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingNames;
-import shoal.verticles.machine.Variables;
-import shoal.verticles.membership.SwarmBook;
-import shoal.verticles.models.SwarmChange;
+import shoal.verticles.machine.EnvironmentSettings;
+import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.models.SwarmSwitchMigration;
 import shoal.verticles.service.MachineLog;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -183,16 +183,16 @@ final class MachineOptions {
     MachineSettings settings(String command, Map<String, JsonNode> remembered)
             throws IOException, InterruptedException {
         Path folder = MachineStore.of(environment, store, command);
-        if (SwarmBook.open(MachineStore.root(environment, store)).isEmpty()) {
+        if (LocalSwarmRecords.open(MachineStore.root(environment, store)).isEmpty()) {
             SavedSettings.adopt(MachineStore.root(environment, store), folder);
         }
         SavedSettings before = SavedSettings.read(folder);
         SavedSettings saved = remembering(before, remembered);
         keys = reader -> {
-            new Variables(environment.variables()).applyAround(saved, reader);
+            new EnvironmentSettings(environment.variables()).applyAround(saved, reader);
             apply(reader);
         };
-        notes = new Variables(environment.variables()).notes(saved, command.equals(MachineStore.OWNER));
+        notes = new EnvironmentSettings(environment.variables()).notes(saved, command.equals(MachineStore.OWNER));
         var checked = MachineSettings.read(
                 environment, folder, "shoal " + Version.number(), name == null ? hostName() : name, keys);
         checked.checkKeys();
@@ -263,9 +263,9 @@ final class MachineOptions {
                 this::apply);
     }
 
-    /** As {@link SwarmChange#enter}. */
+    /** As {@link SwarmSwitchMigration#enter}. */
     static void enter(Environment environment, Path store, NodeId owner, boolean isNew) throws IOException {
-        var change = new SwarmChange(store);
+        var change = new SwarmSwitchMigration(store);
         if (change.enter(owner, isNew)) {
             environment.println(
                     "The models of this machine's last swarm are served no more. They lie in " + change.earlierFiles());
@@ -301,9 +301,9 @@ final class MachineOptions {
         environment.lifetime().onSignal("HUP", () -> {}); // The terminal from which it was started may close.
         environment.lifetime().onSignal("INT", () -> {}); // The keys there are meant for the chat that started it.
         environment.lifetime().onSignal("TSTP", () -> {});
-        String obstacle = SwarmBook.open(folder).isEmpty()
+        String obstacle = LocalSwarmRecords.open(folder).isEmpty()
                 ? "this machine is in no swarm any more. Start one with shoal up MODEL, or shoal join."
-                : Orders.process(folder).isPresent() ? "it runs already." : null;
+                : AdminClient.process(folder).isPresent() ? "it runs already." : null;
         if (obstacle != null) {
             environment.note("shoal: " + obstacle);
         } else {
@@ -322,7 +322,7 @@ final class MachineOptions {
      *
      * @param agreedToPublic whether the user has answered the question for --public with yes
      */
-    boolean startInBackground(MachineSettings settings, SwarmBook book, boolean agreedToPublic)
+    boolean startInBackground(MachineSettings settings, LocalSwarmRecords book, boolean agreedToPublic)
             throws IOException, InterruptedException {
         var words = new ArrayList<String>();
         for (OptionSpec option : spec.commandLine().getParseResult().matchedOptionsSet()) {
@@ -363,7 +363,7 @@ final class MachineOptions {
     }
 
     /** The machine starts afterwards, and then tries its GPU. */
-    void offerGgml(MachineSettings settings, SwarmBook book) throws InterruptedException {
+    void offerGgml(MachineSettings settings, LocalSwarmRecords book) throws InterruptedException {
         if (!unattended && new MachineStore(environment, settings.store(), book).computes()) {
             new GpuOffer(environment, settings.store())
                     .makeOnce(settings.profile().compute());
@@ -445,7 +445,7 @@ final class MachineOptions {
         }
     }
 
-    static void logByNames(Environment environment, SwarmBook book) {
+    static void logByNames(Environment environment, LocalSwarmRecords book) {
         environment
                 .log()
                 .spellBy(message -> book.people().spell(book.inventory().spell(message)));

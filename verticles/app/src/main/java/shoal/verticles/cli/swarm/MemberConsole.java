@@ -17,7 +17,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Reply;
 
 /** Tells a member's user which layers come to the machine, and how far they are. */
@@ -29,7 +29,7 @@ final class MemberConsole {
     private static final Duration LOGGED_INTERVAL = Duration.ofSeconds(10);
 
     private final Environment environment;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final boolean redraws;
     private final Map<Integer, LayerRange> layers = new HashMap<>();
     private final CountDownLatch heard = new CountDownLatch(1);
@@ -38,7 +38,7 @@ final class MemberConsole {
     private boolean lineIsOpen;
     private long toldAtNanos = System.nanoTime();
 
-    MemberConsole(Environment environment, SwarmBook book) {
+    MemberConsole(Environment environment, LocalSwarmRecords book) {
         this.environment = environment;
         redraws = TerminalSize.isTerminal(environment);
         this.book = book;

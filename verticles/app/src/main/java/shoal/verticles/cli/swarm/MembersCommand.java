@@ -12,7 +12,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SwarmView;
-import shoal.verticles.models.ModelCopies;
+import shoal.verticles.models.ModelReplicationReport;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -47,7 +47,7 @@ public final class MembersCommand implements Callable<Integer> {
                         : MembersText.table(
                                         roster,
                                         models,
-                                        status == null ? ModelCopies.remembered(found.book()) : status.copies(),
+                                        status == null ? ModelReplicationReport.remembered(found.book()) : status.copies(),
                                         MembersText.mirrors(found.book().roster()))
                                 + MembersText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;

@@ -14,9 +14,9 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingScope;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.models.SwarmChange;
+import shoal.verticles.models.SwarmSwitchMigration;
 import shoal.verticles.service.UserService;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
@@ -37,7 +37,7 @@ record OwnSwarm(Environment environment, MachineStore machine) {
                 .toList();
         boolean brings = !models.isEmpty() && (bring != null ? bring : ask(environment, models, keyboard));
         DownCommand.end(environment, machine);
-        new SwarmChange(machine.path()).enter(machine.book().owner(), false);
+        new SwarmSwitchMigration(machine.path()).enter(machine.book().owner(), false);
         if (!brings && !models.isEmpty()) {
             say(
                     environment,
@@ -62,14 +62,14 @@ record OwnSwarm(Environment environment, MachineStore machine) {
     /** Takes up the swarm that has given way, if the machine is in none now. */
     static void resume(Environment environment, Path store) throws IOException {
         var swarms = new SwarmStore(store);
-        if (SwarmBook.open(store).isPresent()) {
+        if (LocalSwarmRecords.open(store).isPresent()) {
             return;
         }
         swarms.migrate();
-        if (new SwarmChange(store).hasHistory()) {
-            MachineOptions.enter(environment, store, SwarmBook.machineKey(store).nodeId(), true);
+        if (new SwarmSwitchMigration(store).hasHistory()) {
+            MachineOptions.enter(environment, store, LocalSwarmRecords.machineKey(store).nodeId(), true);
         }
-        if (swarms.resumable().orElse(null) instanceof SwarmBook own) {
+        if (swarms.resumable().orElse(null) instanceof LocalSwarmRecords own) {
             SavedSettings saved = SavedSettings.read(store);
             SavedSettings.read(own.folder()).values().forEach(saved.values()::putIfAbsent);
             saved.write();

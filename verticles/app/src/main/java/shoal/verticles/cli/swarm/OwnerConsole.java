@@ -22,11 +22,11 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
-import shoal.verticles.machine.ArrivingFile;
+import shoal.verticles.machine.DownloadingModel;
 import shoal.verticles.machine.OwnerMembership;
 import shoal.verticles.machine.SwarmView;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.AddressScopes;
 import tools.jackson.databind.JsonNode;
@@ -45,7 +45,7 @@ final class OwnerConsole implements AutoCloseable {
 
     private final Environment environment;
     private final OwnerMembership owner;
-    private final SwarmBook book;
+    private final LocalSwarmRecords book;
     private final SwarmView view;
     private final ProgressDisplay out;
     private final boolean invites;
@@ -61,7 +61,7 @@ final class OwnerConsole implements AutoCloseable {
     private boolean hasStarted;
     private long waitsSinceNanos = System.nanoTime();
 
-    OwnerConsole(Environment environment, OwnerMembership owner, SwarmBook book, ProgressDisplay out, boolean invites) {
+    OwnerConsole(Environment environment, OwnerMembership owner, LocalSwarmRecords book, ProgressDisplay out, boolean invites) {
         this.environment = environment;
         this.out = out;
         this.owner = owner;
@@ -146,7 +146,7 @@ final class OwnerConsole implements AutoCloseable {
         if (due) {
             nextArrivalNanos = System.nanoTime() + ARRIVAL_INTERVAL.toNanos();
         }
-        for (ArrivingFile file : owner.arriving()) {
+        for (DownloadingModel file : owner.arriving()) {
             long here = owner.verifiedBytes(file);
             String name = ErrorLine.printable(file.name());
             if (here == file.size() && arrived.add(file.name())) {

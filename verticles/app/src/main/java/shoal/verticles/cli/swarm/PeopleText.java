@@ -22,10 +22,10 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Reply;
 
-/** Lays the answers of {@link PeopleDesk} out for a terminal. */
+/** Lays the answers of {@link PeopleAdminHandler} out for a terminal. */
 final class PeopleText {
     private PeopleText() {}
 
@@ -116,7 +116,7 @@ final class PeopleText {
     }
 
     /** An administrator has had the authority's key, and has seen the keys that it made. @param book from before its office ended */
-    static void printStepsAfterTheft(Environment environment, SwarmBook book, String machine) {
+    static void printStepsAfterTheft(Environment environment, LocalSwarmRecords book, String machine) {
         if (!book.people().isOpen()
                 || book.administration().administrators().stream()
                         .noneMatch(each -> each.name().equals(machine))) {

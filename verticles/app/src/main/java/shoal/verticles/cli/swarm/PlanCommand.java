@@ -25,7 +25,7 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.CoordinatorHttp;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.cli.model.ContextOptions;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.config.JsonFault;
@@ -110,7 +110,7 @@ public final class PlanCommand implements Callable<Integer> {
             bootstrap = List.of();
         }
         List<JsonNode> plans;
-        if (bootstrap.isEmpty() && !imagined && door.find().orElse(null) instanceof SwarmPage page) {
+        if (bootstrap.isEmpty() && !imagined && door.find().orElse(null) instanceof SwarmHttpClient page) {
             plans = List.of(page.get(wish == null ? "plan" : "plan?sequences=" + wish));
         } else if (!door.isNamed() && !bootstrap.isEmpty() && !imagined) {
             plans = ofSwarm(wish);

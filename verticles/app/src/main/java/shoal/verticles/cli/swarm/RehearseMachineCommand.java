@@ -19,7 +19,7 @@ import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
@@ -83,7 +83,7 @@ public final class RehearseMachineCommand implements Callable<Integer> {
         <R extends Reply> R give(Order<R> order) throws IOException, InterruptedException {
             long end = System.nanoTime() + BOUND.toNanos();
             while (true) {
-                try (var orders = new Orders(environment, store, "rehearsal")) {
+                try (var orders = new AdminClient(environment, store, "rehearsal")) {
                     orders.give(new Order.Started());
                     return orders.give(order);
                 } catch (IOException notYet) {

@@ -12,7 +12,7 @@ import shoal.codec.member.Member;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
@@ -56,7 +56,7 @@ public final class RemoveCommand implements Callable<Integer> {
         environment.println(answer.name() + " is removed, and the invitation that it used is withdrawn.");
         PeopleText.printStepsAfterTheft(environment, machine.book(), answer.name());
         if (machine.book().roster().charter().isPrivate()
-                && SwarmBook.open(machine.path())
+                && LocalSwarmRecords.open(machine.path())
                         .filter(book -> !book.administration().hasOwner())
                         .isPresent()) {
             environment.println("A private swarm answers only through its owner. To go on: shoal up --successor");

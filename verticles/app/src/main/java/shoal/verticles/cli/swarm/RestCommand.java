@@ -18,14 +18,14 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.client.NodeAdminClient;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.launcher.RunningNote;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.launcher.PidFile;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -68,15 +68,15 @@ public abstract class RestCommand implements Callable<Integer> {
             at = null;
         }
         MachineStore machine =
-                config == null && at == null && RunningNote.read(directory()).isEmpty()
+                config == null && at == null && PidFile.read(directory()).isEmpty()
                         ? MachineStore.find(environment, store, MachineStore.OWNER, MachineStore.MEMBER)
                                 .orElse(null)
                         : null;
         if (machine != null) {
             requireRelief(machine);
         }
-        Path directory = machine == null ? directory() : SwarmBook.files(machine.path());
-        RunningNote note = at == null ? running(directory) : null;
+        Path directory = machine == null ? directory() : LocalSwarmRecords.files(machine.path());
+        PidFile note = at == null ? running(directory) : null;
         Endpoint target = note == null ? Endpoint.parse(String.valueOf(at)) : note.quic();
         Path secret = secretFile;
         if (secret == null && note != null && note.secretFile() != null) {
@@ -114,7 +114,7 @@ public abstract class RestCommand implements Callable<Integer> {
 
     /** Only its own user may pause a machine, so a page's address can only be this one's. */
     private void requireOwnPage(String page) throws IOException {
-        URI named = SwarmPage.parse(page);
+        URI named = SwarmHttpClient.parse(page);
         MachineStore own = MachineStore.find(environment, store, MachineStore.OWNER, MachineStore.MEMBER)
                 .orElse(null);
         InetAddress host = InetAddress.getByName(named.getHost());
@@ -128,7 +128,7 @@ public abstract class RestCommand implements Callable<Integer> {
 
     private void requireRelief(MachineStore machine) throws IOException {
         machine.requireRunning();
-        SwarmBook book = machine.book();
+        LocalSwarmRecords book = machine.book();
         if (rest
                 && book.roster().members().stream()
                         .noneMatch(other -> !other.id().equals(book.machine())
@@ -149,8 +149,8 @@ public abstract class RestCommand implements Callable<Integer> {
         return reader.read().store().directoryPath();
     }
 
-    private static RunningNote running(Path directory) throws IOException {
-        RunningNote note = RunningNote.read(directory)
+    private static PidFile running(Path directory) throws IOException {
+        PidFile note = PidFile.read(directory)
                 .orElseThrow(() -> new IOException("no process has " + directory.toAbsolutePath()
                         + " open. Name the node's store with --store DIR, or its address with --at HOST:PORT."));
         if (!note.role().equals("node")) {

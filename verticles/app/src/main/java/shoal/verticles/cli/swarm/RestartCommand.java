@@ -12,7 +12,7 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.SavedSettings;
-import shoal.verticles.machine.Variables;
+import shoal.verticles.machine.EnvironmentSettings;
 
 /** Starts a machine in the background again, with the options of its last start. */
 @Command(
@@ -48,7 +48,7 @@ public final class RestartCommand implements Callable<Integer> {
                         machine.path(),
                         "",
                         "",
-                        reader -> new Variables(environment.variables()).applyAround(saved, reader))
+                        reader -> new EnvironmentSettings(environment.variables()).applyAround(saved, reader))
                 .checkKeys();
         return new Background(environment, machine).restart(limit) ? CommandLine.ExitCode.OK : ExitCodes.FAILURE;
     }

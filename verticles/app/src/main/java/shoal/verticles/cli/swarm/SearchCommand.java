@@ -20,7 +20,7 @@ import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -55,9 +55,9 @@ public final class SearchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         String wanted = String.join(" ", words);
-        List<Catalogue.Entry> found = Catalogue.search(wanted);
+        List<ModelCatalogue.Entry> found = ModelCatalogue.search(wanted);
         if (found.isEmpty() && !json) {
-            throw new IOException("no short name has '" + wanted + "'." + Catalogue.suggestion(wanted)
+            throw new IOException("no short name has '" + wanted + "'." + ModelCatalogue.suggestion(wanted)
                     + " 'shoal search --all' lists all, and 'shoal plan hf.co/OWNER/REPO' tells of any other model.");
         }
         SwarmCapacity swarm = Capacities.survey(
@@ -65,7 +65,7 @@ public final class SearchCommand implements Callable<Integer> {
         ObjectNode report = JsonMapper.shared().createObjectNode();
         ArrayNode models = report.putArray("models");
         var rows = new ArrayList<List<String>>();
-        for (Catalogue.Entry entry : found) {
+        for (ModelCatalogue.Entry entry : found) {
             PlacementForecast forecast = swarm.forecast(ModelRequirements.of(entry));
             int context = forecast.fits() ? swarm.longestContext(entry) : 0;
             models.addObject()

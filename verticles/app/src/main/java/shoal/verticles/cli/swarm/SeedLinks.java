@@ -24,8 +24,8 @@ import shoal.codec.gguf.SplitSet;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
-import shoal.verticles.machine.ArrivingFile;
-import shoal.verticles.membership.ModelBook;
+import shoal.verticles.machine.DownloadingModel;
+import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.store.GgufListing;
 
 /**
@@ -37,7 +37,7 @@ import shoal.verticles.store.GgufListing;
  * @param lock keeps a second process from replacing the links
  */
 record SeedLinks(
-        Path folder, List<String> names, Map<String, String> projectors, List<ArrivingFile> arriving, FileChannel lock)
+        Path folder, List<String> names, Map<String, String> projectors, List<DownloadingModel> arriving, FileChannel lock)
         implements AutoCloseable {
 
     private static final String NOTES = "arriving";
@@ -51,14 +51,14 @@ record SeedLinks(
 
     /** Refuses a file that is no model that Shoal can run. @param arriving by their sparse files, which are among the models */
     static SeedLinks create(
-            Path store, List<Path> models, Map<Path, Path> projectorFiles, Map<Path, ArrivingFile> arriving)
+            Path store, List<Path> models, Map<Path, Path> projectorFiles, Map<Path, DownloadingModel> arriving)
             throws IOException {
         var links = new LinkedHashMap<String, Path>();
         var names = new ArrayList<String>();
         var projectors = new HashMap<String, String>();
         var distinct = new HashSet<Path>();
         for (Path model : models) {
-            ArrivingFile coming = arriving.get(model);
+            DownloadingModel coming = arriving.get(model);
             String name = coming != null ? coming.name() : model.getFileName().toString();
             String seeded = seededName(name);
             if (!wasChecked(place(store, seeded), model)) {
@@ -86,7 +86,7 @@ record SeedLinks(
                 SplitSet.fileNames(name).forEach(part -> links.put(part, model.resolveSibling(part)));
             }
         }
-        Path folder = Files.createDirectories(ModelBook.namedLinks(store)).toAbsolutePath();
+        Path folder = Files.createDirectories(ModelListRecord.namedLinks(store)).toAbsolutePath();
         FileChannel lock = tryLock(store);
         if (lock == null) {
             throw new ProfileException("another shoal up uses " + store
@@ -130,7 +130,7 @@ record SeedLinks(
 
     /** Where a model of the last start is linked, if it was whole. */
     static Path place(Path store, String name) {
-        return ModelBook.namedLinks(store).resolve(name);
+        return ModelListRecord.namedLinks(store).resolve(name);
     }
 
     /** The magnet link of a model that was still arriving at the end of the last start, or null. */
@@ -143,19 +143,19 @@ record SeedLinks(
         return GgufListing.isGgufName(name) ? name : name + ".gguf";
     }
 
-    private static void note(Path notes, Collection<ArrivingFile> arriving) throws IOException {
+    private static void note(Path notes, Collection<DownloadingModel> arriving) throws IOException {
         try (DirectoryStream<Path> stale = Files.newDirectoryStream(Files.createDirectories(notes))) {
             for (Path note : stale) {
                 Files.delete(note);
             }
         }
-        for (ArrivingFile file : arriving) {
+        for (DownloadingModel file : arriving) {
             Files.writeString(notes.resolve(file.name()), file.link().toMagnet());
         }
     }
 
     /** Links a model that has become whole, so that it is seeded under its name. */
-    void arrived(ArrivingFile model, Path file) {
+    void arrived(DownloadingModel model, Path file) {
         try {
             link(folder, model.name(), file.toRealPath());
             Files.deleteIfExists(folder.resolveSibling(NOTES).resolve(model.name()));
@@ -166,7 +166,7 @@ record SeedLinks(
 
     /** The size of all files in the folder, and of those that arrive. Call it before they have. */
     long bytes() throws IOException {
-        long sum = arriving.stream().mapToLong(ArrivingFile::size).sum();
+        long sum = arriving.stream().mapToLong(DownloadingModel::size).sum();
         try (DirectoryStream<Path> links = Files.newDirectoryStream(folder, file -> !BusyFiles.isDeleted(file))) {
             for (Path link : links) {
                 sum += Files.size(link);

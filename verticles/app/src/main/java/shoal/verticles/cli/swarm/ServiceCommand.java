@@ -17,7 +17,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.Variables;
+import shoal.verticles.machine.EnvironmentSettings;
 import shoal.verticles.service.UserService;
 
 /** Has the operating system start this machine's swarm by itself. */
@@ -112,7 +112,7 @@ public final class ServiceCommand implements Callable<Integer> {
         service.requireUsable();
         DownCommand.end(environment, machine);
         var background = new Background(environment, machine);
-        Variables variables = new Variables(environment.variables());
+        EnvironmentSettings variables = new EnvironmentSettings(environment.variables());
         Map<String, String> given = variables.forService();
         var said = new StringBuilder("The service is installed. ")
                 .append(service.install(background.command(options), given));

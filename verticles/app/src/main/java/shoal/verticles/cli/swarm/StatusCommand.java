@@ -12,7 +12,7 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -47,7 +47,7 @@ public final class StatusCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         MachineStore found = store.find();
-        try (Orders orders = found.orders()) {
+        try (AdminClient orders = found.orders()) {
             String shown = "";
             while (true) {
                 Reply.Status status = orders.give(new Order.Status());

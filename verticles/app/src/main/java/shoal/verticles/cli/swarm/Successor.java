@@ -13,13 +13,13 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.Hearing;
-import shoal.verticles.machine.RoleStores;
+import shoal.verticles.machine.OfflineSync;
+import shoal.verticles.machine.RoleStoreMigration;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingScope;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.models.SwarmChange;
+import shoal.verticles.models.SwarmSwitchMigration;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.UserService;
@@ -35,9 +35,9 @@ record Successor(Environment environment, MachineStore member) {
                     "a service starts this machine as a member. Run shoal service uninstall, found the successor, and then install it again.");
         }
         DownCommand.end(environment, member);
-        RoleStores.migrate(member.path());
-        SwarmBook old = SwarmBook.open(member.path()).orElseThrow();
-        List<Member> heard = Hearing.ofAll(environment, old);
+        RoleStoreMigration.migrate(member.path());
+        LocalSwarmRecords old = LocalSwarmRecords.open(member.path()).orElseThrow();
+        List<Member> heard = OfflineSync.ofAll(environment, old);
         for (Member other : heard) {
             requireOrphaned(
                     other.name(),
@@ -54,8 +54,8 @@ record Successor(Environment environment, MachineStore member) {
                 .filter(entry -> entry.files() != null)
                 .toList();
 
-        new SwarmChange(member.path()).carryOver(old.machine());
-        SwarmBook founded = new SwarmStore(member.path())
+        new SwarmSwitchMigration(member.path()).carryOver(old.machine());
+        LocalSwarmRecords founded = new SwarmStore(member.path())
                 .foundSuccessor(charter.withoutModels().withAddresses(List.of()));
         say(
                 environment,

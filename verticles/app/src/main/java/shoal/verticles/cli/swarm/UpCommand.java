@@ -36,9 +36,9 @@ import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.OwnerMembership;
-import shoal.verticles.machine.RoleStores;
+import shoal.verticles.machine.RoleStoreMigration;
 import shoal.verticles.membership.Administrator;
-import shoal.verticles.membership.SwarmBook;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -150,7 +150,7 @@ public final class UpCommand implements Callable<Integer> {
         MachineSettings chosen =
                 machineOptions.settings(MachineStore.OWNER, remembered()).withTracker(tracker);
         List<Endpoint> named = namedRelays(chosen);
-        Optional<SwarmBook> before = SwarmBook.open(chosen.store());
+        Optional<LocalSwarmRecords> before = LocalSwarmRecords.open(chosen.store());
         if (before.isPresent() && !before.get().isOwner()) {
             throw refusalOfMember(chosen.store(), before.get());
         }
@@ -172,7 +172,7 @@ public final class UpCommand implements Callable<Integer> {
                 projectorOptions,
                 chatTemplate == null ? null : TemplateFile.read(chatTemplate));
         MachineSettings settings;
-        SwarmBook book;
+        LocalSwarmRecords book;
         try (SeedLinks seeds = names.isEmpty()
                 ? models.again(
                         earlier, before.map(known -> known.models().list()).orElse(ModelList.EMPTY))
@@ -180,10 +180,10 @@ public final class UpCommand implements Callable<Integer> {
             settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet(environment);
 
-            RoleStores.migrate(settings.store());
+            RoleStoreMigration.migrate(settings.store());
             Charter charter = charter(settings, seeds, models.presets(), named, earlier);
             book = before.isPresent()
-                    ? SwarmBook.open(settings.store()).orElseThrow()
+                    ? LocalSwarmRecords.open(settings.store()).orElseThrow()
                     : new SwarmStore(settings.store()).found(charter, settings.machineName());
             models.enterIn(book.models());
             new Administrator(book).amend(_ -> charter);
@@ -213,14 +213,14 @@ public final class UpCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private static ProfileException refusalOfMember(Path store, SwarmBook member) {
+    private static ProfileException refusalOfMember(Path store, LocalSwarmRecords member) {
         return new ProfileException(
                 store + " belongs to a member of \"" + member.roster().charter().name()
                         + "\", and a swarm has one owner. Start this machine with: shoal join --background. For a swarm of its own,"
                         + " leave that one first (shoal leave), or pass --store DIR. If its owner is lost for good, pass --successor.");
     }
 
-    private void run(MachineSettings settings, SwarmBook book, SeedLinks seeds)
+    private void run(MachineSettings settings, LocalSwarmRecords book, SeedLinks seeds)
             throws IOException, InterruptedException {
         VectorModule.requireFor(settings.profile().compute().kernels());
         MachineOptions.logByNames(environment, book);

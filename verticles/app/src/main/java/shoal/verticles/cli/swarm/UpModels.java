@@ -26,9 +26,9 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.ArrivingFile;
+import shoal.verticles.machine.DownloadingModel;
 import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.membership.ModelBook;
+import shoal.verticles.membership.ModelListRecord;
 
 /** Finds the models of one {@code shoal up}. Of a link's model it fetches only the header, into the machine's store. */
 final class UpModels {
@@ -38,7 +38,7 @@ final class UpModels {
     private final ProjectorOptions projectorOptions;
     private final List<Path> files = new ArrayList<>();
     private final Map<Path, Path> projectors = new HashMap<>();
-    private final Map<Path, ArrivingFile> arriving = new LinkedHashMap<>();
+    private final Map<Path, DownloadingModel> arriving = new LinkedHashMap<>();
 
     private final UpPresets presets = new UpPresets();
     private final @Nullable String chatTemplate;
@@ -145,14 +145,14 @@ final class UpModels {
     }
 
     /** Call it once the models are found. */
-    void enterIn(ModelBook book) throws IOException {
+    void enterIn(ModelListRecord book) throws IOException {
         if (!listing.apply(book.list()).equals(book.list())) {
             book.change(listing);
         }
     }
 
     private String seededName(Path model) {
-        ArrivingFile coming = arriving.get(model);
+        DownloadingModel coming = arriving.get(model);
         return coming != null ? coming.name() : SeedLinks.seededName(String.valueOf(model.getFileName()));
     }
 
@@ -162,7 +162,7 @@ final class UpModels {
             if (arrival != null) {
                 arriving.put(
                         model.path(),
-                        new ArrivingFile(SeedLinks.seededName(arrival.name()), arrival.size(), arrival.link()));
+                        new DownloadingModel(SeedLinks.seededName(arrival.name()), arrival.size(), arrival.link()));
             }
             return model.path();
         }

@@ -24,7 +24,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
 import shoal.verticles.install.Installation;
 import shoal.verticles.install.ProgramFiles;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.OwnProgram;
@@ -164,7 +164,7 @@ public final class UpgradeCommand implements Callable<Integer> {
 
     private Path fetch(MachineStore machine, Installation installation, String from, Reply.Program program)
             throws IOException {
-        try (var orders = new Orders(environment, machine.path(), "shoal " + Version.number());
+        try (var orders = new AdminClient(environment, machine.path(), "shoal " + Version.number());
                 var bar = new ProgressDisplay(environment)) {
             return installation.fetch(
                     program,

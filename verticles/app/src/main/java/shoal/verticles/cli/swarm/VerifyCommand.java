@@ -23,11 +23,11 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.cli.machine.SwarmPage;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.machine.Orders;
+import shoal.verticles.machine.AdminClient;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -85,7 +85,7 @@ public final class VerifyCommand implements Callable<Integer> {
         if (model != null) {
             throw new IOException("--model goes with a FILE: shoal verify RECEIPT --model MODEL.");
         }
-        if (!(door.find().orElse(null) instanceof SwarmPage page)) {
+        if (!(door.find().orElse(null) instanceof SwarmHttpClient page)) {
             throw new IOException(
                     "no swarm runs here, and --at is missing: the address of its page, such as http://127.0.0.1:8080. Or name a receipt's file.");
         }
@@ -127,7 +127,7 @@ public final class VerifyCommand implements Callable<Integer> {
             return bootstrap.stream().map(Endpoint::parse).toList();
         }
         return own != null
-                ? List.of(Orders.address(own.path()))
+                ? List.of(AdminClient.address(own.path()))
                 : proof.path("bootstrap")
                         .valueStream()
                         .map(each -> Endpoint.parse(each.asString()))

@@ -30,8 +30,8 @@ import shoal.verticles.cli.OllamaFolder;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
-import shoal.verticles.hub.LibraryModel;
-import shoal.verticles.hub.ModelLibraries;
+import shoal.verticles.hub.ExternalModel;
+import shoal.verticles.hub.ExternalModelScanner;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -69,7 +69,7 @@ final class ModelsTest {
         Path file = write(path, "GGUF");
         write(path + ".downloadInProgress", "GGUF");
         write(path + "-00001-of-00002.gguf", "GGUF");
-        assertEquals(List.of(name), listed().stream().map(LibraryModel::name).toList());
+        assertEquals(List.of(name), listed().stream().map(ExternalModel::name).toList());
         assertTrue(Files.isSameFile(file, Models.resolve(name, environment())));
     }
 
@@ -124,7 +124,7 @@ final class ModelsTest {
 
         assertEquals(
                 List.of("hf.co/who/repo:Q8_0", "small:latest"),
-                listed().stream().map(LibraryModel::name).toList());
+                listed().stream().map(ExternalModel::name).toList());
         assertEquals(projector.toRealPath(), listed().getLast().projector());
         for (String name :
                 List.of("small", "Small:latest", "registry.ollama.ai/library/small", "hf.co/who/repo:q8_0")) {
@@ -222,9 +222,9 @@ final class ModelsTest {
     }
 
     /** A machine that runs the tests may have Ollama's service installed. */
-    private List<LibraryModel> listed() throws IOException {
+    private List<ExternalModel> listed() throws IOException {
         Path real = home.toRealPath();
-        return new ModelLibraries(variables)
+        return new ExternalModelScanner(variables)
                 .models().stream()
                         .filter(model -> model.path().startsWith(real))
                         .toList();

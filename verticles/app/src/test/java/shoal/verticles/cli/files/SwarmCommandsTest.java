@@ -45,7 +45,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.cli.Main;
 import shoal.verticles.client.BlockingWait;
-import shoal.verticles.disk.WrittenFiles;
+import shoal.verticles.disk.FileOwnership;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.identity.Identity;
@@ -662,7 +662,7 @@ class SwarmCommandsTest {
                     "--json");
             refused("is served by process", "rm", "--store", root.toString(), "model.gguf");
             refused("Delete it there", "rm", "--store", root.toString(), "shard-0.gguf");
-            new WrittenFiles(root.resolve("written"))
+            new FileOwnership(root.resolve("written"))
                     .mark(shard, own.piecesRoot().toHex());
             assertEquals(
                     100_000,

@@ -23,11 +23,11 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.web.Tokens;
+import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.WebClient;
 
 class WebDownloadTest {
-    private static final WebClient CLIENT = new WebClient(Map.of(), Tokens.NONE);
+    private static final WebClient CLIENT = new WebClient(Map.of(), BearerTokens.NONE);
 
     @Test
     void refusesAFileForWhichThereIsNoRoom(@TempDir Path directory) throws IOException {

@@ -29,7 +29,7 @@ import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.ModelRecommendation;
 import shoal.verticles.forecast.SwarmCapacity;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 
 class ForecastTest {
     private static final long GB = 1_000_000_000;
@@ -129,7 +129,7 @@ class ForecastTest {
                                 pick::text);
                     });
         }
-        assertEquals(Catalogue.candidates("code").size(), picked.size(), picked::toString);
+        assertEquals(ModelCatalogue.candidates("code").size(), picked.size(), picked::toString);
     }
 
     @Test

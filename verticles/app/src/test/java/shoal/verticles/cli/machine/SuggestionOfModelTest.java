@@ -17,6 +17,6 @@ final class SuggestionOfModelTest {
     })
     void aTypoLeadsToTheSwarmsOwnModels(String typed, String expected) {
         List<String> names = List.of("granite350", "smollm2:360m", "hf.co/a/SmolLM2-135M");
-        assertEquals(expected, SwarmModels.suggestion(typed, names).strip());
+        assertEquals(expected, ModelApiClient.suggestion(typed, names).strip());
     }
 }

@@ -26,7 +26,7 @@ import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.Local;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
-import shoal.verticles.hub.Catalogue;
+import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.GgufListing;
 
@@ -168,7 +168,7 @@ public final class ModelFinder {
                 file.size(),
                 null);
         int stages = profile.coordinator().nodes();
-        ModelPreset served = Catalogue.withSampling(preset, Objects.requireNonNullElse(source, file.name()));
+        ModelPreset served = ModelCatalogue.withSampling(preset, Objects.requireNonNullElse(source, file.name()));
         return bus.ask(BusAddresses.FETCH, wish)
                 .compose(fetched -> AuxiliaryFileFetch.whole(bus, overlays)
                         .compose(paths -> vertx.executeBlocking(() -> isCut

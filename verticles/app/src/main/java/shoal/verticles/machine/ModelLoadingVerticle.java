@@ -1,0 +1,200 @@
+package shoal.verticles.machine;
+
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executors;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Charter;
+import shoal.codec.member.Member;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.residency.Inventory;
+import shoal.codec.residency.Loadable;
+import shoal.codec.residency.ResidencyEffect;
+import shoal.codec.residency.ResidencyInput;
+import shoal.codec.residency.Runner;
+import shoal.codec.wire.Feature;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.codec.wire.Role;
+import shoal.verticles.bus.BusAddresses;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.launcher.CoordinatorConfig;
+import shoal.verticles.launcher.Machine;
+import shoal.verticles.launcher.LocalCoordinators;
+import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.peer.PeerNetwork;
+
+/** A machine's side of its picture: it tells what the roster and the list say, and starts and stops the coordinators. One event loop. */
+final class ModelLoadingVerticle extends VerticleBase {
+    private static final Logger LOG = LoggerFactory.getLogger(ModelLoadingVerticle.class);
+    private static final long GARBAGE_MILLIS = 60_000;
+
+    private final PeerNetwork peers;
+    private final CommandBus bus;
+    private final LocalSwarmRecords book;
+    private final LocalCoordinators coordinators;
+    private final Coordinations coordinations;
+    private final UnusedLayerUnloader layers;
+    private final HeapTrimmer garbage = new HeapTrimmer();
+    private volatile Inventory inventory = Inventory.NONE;
+    private ResidencyInput.@Nullable Swarm known;
+    private Runnable stopListening = () -> {};
+    private volatile boolean hasOlderMachines;
+
+    @FunctionalInterface
+    interface Coordinations {
+        CoordinatorConfig of(SwarmModel model) throws IOException;
+    }
+
+    ModelLoadingVerticle(Machine process, LocalSwarmRecords book, Coordinations coordinations) {
+        this.book = book;
+        this.coordinations = coordinations;
+        peers = process.running().peers();
+        bus = process.running().bus();
+        coordinators = process.coordinators();
+        layers = new UnusedLayerUnloader(bus, files -> feed(new ResidencyInput.Holds(files)));
+    }
+
+    @Override
+    public Future<?> start() {
+        layers.start();
+        vertx.setPeriodic(GARBAGE_MILLIS, _ -> collectGarbage());
+        bus.listen(BusAddresses.DECISIONS, this::carryOut);
+        bus.listen(BusAddresses.RUNNERS, runners -> runners.forEach(layers::learn));
+        peers.onPeer(_ -> lookAtVersions());
+        peers.onPeerLost(_ -> lookAtVersions());
+        stopListening = book.models().onChange(this::look);
+        look();
+        lookAtVersions();
+        return Future.succeededFuture();
+    }
+
+    @Override
+    public Future<?> stop() {
+        stopListening.run();
+        return Future.succeededFuture();
+    }
+
+    private void feed(ResidencyInput input) {
+        bus.tell(BusAddresses.PICTURE_NEWS, input);
+    }
+
+    /** It runs on the thread of the change, so that no later request finds the picture without it. */
+    private synchronized void look() {
+        Inventory listed = book.inventory();
+        if (!listed.equals(inventory)) {
+            inventory = listed;
+            feed(listed);
+        }
+        var now = new ResidencyInput.Swarm(
+                machines(Right.ASK),
+                machines(Right.COORDINATE),
+                listed.models().stream().map(this::loadable).toList());
+        if (!now.equals(known)) {
+            known = now;
+            feed(now);
+        }
+    }
+
+    private List<NodeId> machines(Right right) {
+        return book.roster().members().stream()
+                .filter(member -> member.right().includes(right))
+                .map(Member::id)
+                .toList();
+    }
+
+    /** An edition is made of what all machines know alike. The roster's size tells a model from another one of the same name. */
+    private Loadable loadable(SwarmModel model) {
+        Charter charter = book.roster().charter();
+        String weights = model.weights() instanceof Frame.FileEntry file
+                ? file.piecesRoot().toHex()
+                : model.facts() instanceof ModelFacts facts && !facts.digest().isEmpty()
+                        ? facts.digest()
+                        : model.servedFile();
+        String edition = model.kept()
+                ? charter.modelBytes() + " "
+                        + Arrays.hashCode(charter.presetOf(model.file()).toBytes())
+                : weights.hashCode() + " " + model.modified().toEpochMilli();
+        return new Loadable(
+                model.servedFile(),
+                model.name(),
+                edition + " " + charter.settings().hashCode() + " " + charter.isPrivate(),
+                weights,
+                model.facts() instanceof ModelFacts facts ? facts.sizeBytes() : 0,
+                model.kept(),
+                model.kept() && hasOlderMachines);
+    }
+
+    private void lookAtVersions() {
+        peers.connected().onSuccess(all -> {
+            hasOlderMachines = all.stream()
+                    .anyMatch(peer -> !peer.has(Feature.RESIDENCY)
+                            && peer.role() != Role.CLIENT
+                            && (peer.has(Feature.MEMBERS) && peer.right().includes(Right.ASK)
+                                    || peer.isCoordinatorOf(
+                                            book.roster().charter().cluster())));
+            look();
+        });
+    }
+
+    private void carryOut(ResidencyEffect effect) {
+        switch (effect) {
+            case ResidencyEffect.Start task -> begin(task);
+            case ResidencyEffect.Steer order -> inTurn(() -> coordinators.steer(order));
+            case ResidencyEffect.Stop order -> {
+                if (order.unloads()) {
+                    LOG.info("{} is unloaded", order.file());
+                }
+                inTurn(() -> coordinators.stop(order));
+            }
+            case ResidencyEffect.Keep(Set<String> files) -> {
+                layers.keep(files);
+                collectGarbage();
+            }
+            case ResidencyEffect.Admit _,
+                    ResidencyEffect.Wait _,
+                    ResidencyEffect.Refuse _,
+                    ResidencyEffect.Exchange _,
+                    ResidencyEffect.Probe _,
+                    ResidencyEffect.AskSupply _,
+                    ResidencyEffect.Confirmed _ -> {}
+        }
+    }
+
+    private void begin(ResidencyEffect.Start task) {
+        Consumer<Runner> listener = runner -> context.runOnContext(_ -> {
+            layers.learn(task.file(), runner);
+            feed(new ResidencyInput.Ran(task.run(), runner));
+        });
+        if (inventory.model(task.file()).orElse(null) instanceof SwarmModel model) {
+            inTurn(() -> {
+                try {
+                    coordinators.start(coordinations.of(model), task, listener);
+                } catch (IOException | RuntimeException failure) {
+                    LOG.error("{} cannot be coordinated here: {}", model.name(), failure.getMessage());
+                    listener.accept(new Runner(Runner.State.NOT_FOUND, null, null, false, false, List.of(), List.of()));
+                }
+            });
+        }
+    }
+
+    private void collectGarbage() {
+        bus.picture(false)
+                .map(swarm -> swarm.loads().stream().allMatch(model -> model.running() == 0))
+                .onSuccess(isIdle -> inTurn(() -> garbage.collectIfMuch(isIdle)));
+    }
+
+    private void inTurn(Runnable step) {
+        context.executeBlocking(Executors.callable(step), true)
+                .onFailure(failure -> LOG.warn("a coordinator was not changed: {}", failure.toString()));
+    }
+}

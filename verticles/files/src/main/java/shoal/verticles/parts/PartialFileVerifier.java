@@ -1,0 +1,69 @@
+package shoal.verticles.parts;
+
+import java.io.IOException;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.MalformedException;
+import shoal.codec.swarm.Bitfield;
+import shoal.verticles.bus.Local;
+import shoal.verticles.store.PieceVerifier;
+import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoredFile;
+
+/**
+ * Whatever computes with a part of a stored file passes here first. The store's own files came from other machines, and are checked at
+ * once. Of a user's file, which is used where it lies, only the header is: its weights are checked beside the first answers.
+ */
+public final class PartialFileVerifier {
+    private PartialFileVerifier() {}
+
+    /**
+     * Checks the pieces of a part that are here, and has them checked again now and then. It blocks.
+     *
+     * @return the file without the pieces that were found damaged
+     */
+    public static StoredFile beforeUse(ShardStore store, Hash256 root, Local.Part part) throws IOException {
+        PieceVerifier integrity = store.integrity();
+        Local.Part checked = withAllThatIsRead(part);
+        while (!(part instanceof Local.Part.Metadata)) {
+            StoredFile trusted = integrity.checked(root);
+            RequiredPieces.Need need;
+            try {
+                need = RequiredPieces.of(trusted, trusted.metainfo().isProvisional() ? new Local.Part.Whole() : checked);
+            } catch (MalformedException asItsHashesSay) {
+                break; // The part's reader tells what is wrong with the file.
+            }
+            boolean isForeign = integrity.isForeign(root);
+            if (!need.isLast() || !isForeign || !isWeights(checked)) {
+                integrity.check(root, need.pieces());
+            }
+            if (need.isLast()) {
+                if (isWeights(checked)) {
+                    integrity.use(root, need.pieces());
+                }
+                break;
+            }
+            if (integrity.checked(root).verified().nextClear(0)
+                    == trusted.verified().nextClear(0)) {
+                // A piece of the header is missing. Layers are opened the moment that it comes, so all must be sound by
+                // then.
+                if (!isForeign) {
+                    integrity.check(root, Bitfield.all(need.pieces().size()));
+                }
+                break;
+            }
+        }
+        return store.find(root).orElseThrow(() -> new IOException("the file was removed while it was checked"));
+    }
+
+    /** A stage that asks only for its trunk also reads the experts that are here. */
+    private static Local.Part withAllThatIsRead(Local.Part part) {
+        return part instanceof Local.Part.Trunk(var layers) ? new Local.Part.Layers(layers) : part;
+    }
+
+    private static boolean isWeights(Local.Part part) {
+        return switch (part) {
+            case Local.Part.Layers _, Local.Part.Trunk _, Local.Part.Experts _, Local.Part.Ranges _ -> true;
+            case Local.Part.Whole _, Local.Part.Rest _, Local.Part.Header _, Local.Part.Metadata _ -> false;
+        };
+    }
+}

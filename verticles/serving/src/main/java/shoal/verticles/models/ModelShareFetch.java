@@ -1,0 +1,208 @@
+package shoal.verticles.models;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.metainfo.Pieces;
+import shoal.codec.models.DiskReport;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.swarm.Bitfield;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.verticles.bus.BusAddresses;
+import shoal.verticles.bus.Local;
+import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.parts.RequiredPieces;
+import shoal.verticles.store.StoredFile;
+import shoal.verticles.web.RetryPolicy;
+
+/**
+ * Brings this machine's part of one model: its header, its share, and on a mirror all of it. With the header comes the hash
+ * tree, by which a node can take any layer from the hub while the machine that pulled the model is off.
+ */
+final class ModelShareFetch {
+    private static final Logger LOG = LoggerFactory.getLogger(ModelShareFetch.class);
+    private static final String USER = "the swarm's models";
+
+    private final ModelsContext host;
+    private final ModelFiles files;
+    private final List<LayerRange> share;
+
+    private volatile long owedBytes;
+    private volatile String trouble = "";
+    private volatile String awaited = "";
+    private volatile boolean hasWarned;
+    private volatile boolean ended;
+
+    ModelShareFetch(ModelsContext host, ModelFiles files) throws IOException {
+        this.host = host;
+        this.files = files;
+        share = files.shareOf(host.book().machine());
+        owedBytes = estimate(host, files);
+        if (!share.isEmpty()) {
+            host.store().hold(files.root(), USER);
+        }
+    }
+
+    /** What the share lacks, before its header is read. */
+    static long estimate(ModelsContext host, ModelFiles files) {
+        return files.origins().isEmpty() || host.disk().hasWhole(files.root())
+                ? 0
+                : files.shareOf(host.book().machine()).stream()
+                                .mapToLong(
+                                        layers -> Math.min(files.facts().layers(), layers.last() - layers.first() + 1L))
+                                .sum()
+                        * (files.weights().size() / Math.max(1, files.facts().layers()));
+    }
+
+    ModelFiles files() {
+        return files;
+    }
+
+    long owedBytes() {
+        return owedBytes;
+    }
+
+    String trouble() {
+        return trouble;
+    }
+
+    Optional<DiskReport.Wait> waits() {
+        return Optional.of(awaited)
+                .filter(line -> !line.isEmpty())
+                .map(line -> new DiskReport.Wait(files.root(), line));
+    }
+
+    /** One attempt, which blocks. Returns whether all is here. @param isKept whether the model stays loaded */
+    boolean bring(boolean isKept) {
+        try {
+            fetchAll(isKept);
+            return true;
+        } catch (IOException | RuntimeException | Error failure) {
+            trouble = owedBytes > 0 ? ModelsContext.reason(failure) : "";
+            LOG.atLevel(isKept && !ended && !hasWarned ? Level.WARN : Level.DEBUG)
+                    .log(
+                            "{} is not whole here yet, and is tried again: {}",
+                            files.weights().name(),
+                            ModelsContext.reason(failure));
+            hasWarned = true;
+            return false;
+        } finally {
+            awaited = "";
+        }
+    }
+
+    void stop() {
+        ended = true;
+    }
+
+    void end() throws IOException {
+        stop();
+        host.store().release(files.root(), USER);
+    }
+
+    private void fetchAll(boolean isKept) throws IOException {
+        trouble = "";
+        if (!host.disk().hasWhole(files.root())
+                && !files.origins().isEmpty()
+                && host.book().right().includes(Right.COMPUTE)) {
+            fetch(part(files.weights(), new Local.Part.Header()));
+            bringShare(host.store().find(files.root()).orElseThrow());
+        }
+        owedBytes = 0;
+        // They are small, and no hub has them if the machine that made a copy is off.
+        for (Frame.FileEntry overlay : overlays()) {
+            if (!ended
+                    && host.book().right().includes(Right.COMPUTE)
+                    && !host.disk().hasWhole(overlay.piecesRoot())) {
+                fetch(part(overlay, new Local.Part.Whole()));
+            }
+        }
+        for (Frame.FileEntry file : files.all()) {
+            // A copy of a model that need not stay loaded is a convenience, and leaves half of the room to what is
+            // needed.
+            if (!ended
+                    && host.book().models().isMirroredHere()
+                    && !host.disk().hasWhole(file.piecesRoot())
+                    && (isKept || file.size() <= host.disk().room() / 2)) {
+                fetch(Local.FetchFile.copy(file, host.book().right() == Right.FILES));
+            }
+        }
+    }
+
+    /** Of all models with these weights. */
+    private List<Frame.FileEntry> overlays() {
+        return host.list().listed().stream()
+                .flatMap(entry -> Stream.ofNullable(entry.files()))
+                .filter(other -> other.root().equals(files.root()))
+                .flatMap(other -> other.overlays().all().stream())
+                .toList();
+    }
+
+    static Local.FetchFile part(Frame.FileEntry file, Local.Part part) {
+        return new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
+    }
+
+    private void fetch(Local.FetchFile wish) {
+        host.bus().await(host.bus().ask(BusAddresses.FETCH, wish));
+    }
+
+    private void bringShare(StoredFile here) throws IOException {
+        Pieces pieces = here.metainfo().pieces();
+        Bitfield missing = Bitfield.none(pieces.count());
+        for (LayerRange layers : share) {
+            missing = missing.or(
+                    RequiredPieces.of(here, new Local.Part.Layers(layers)).pieces().minus(here.verified()));
+        }
+        if (missing.isEmpty()) {
+            return;
+        }
+        long left = missing.sizeIn(pieces);
+        host.store().begin(here.metainfo(), left);
+        long all = left;
+        owedBytes = all;
+        // Once a piece has come, a lost network is no trouble to end the pull's command with.
+        var waiting = new RetryPolicy.Listener() {
+            @Override
+            public void note(String line) {
+                LOG.debug("{}: {}", files.weights().name(), line);
+            }
+
+            @Override
+            public void waits(String line) {
+                awaited = line;
+            }
+
+            @Override
+            public Duration patience() {
+                return ended || owedBytes == all ? Duration.ZERO : RetryPolicy.PATIENCE;
+            }
+        };
+        try (var remote = new RemoteModel(host.variables(), files.origins(), waiting, Thread::sleep)) {
+            for (int piece = missing.nextSet(0); piece >= 0 && !ended; piece = missing.nextSet(piece + 1)) {
+                owedBytes = left;
+                write(host, files.root(), piece, remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece)));
+                left -= pieces.sizeOf(piece);
+                awaited = "";
+            }
+        }
+        host.store().settle(files.root());
+    }
+
+    /** Checks a piece, stores it, and offers it to the members. */
+    static void write(ModelsContext host, Hash256 root, int piece, byte[] bytes) throws IOException {
+        if (!host.store().write(root, piece, ByteBuffer.wrap(bytes))) {
+            throw new IOException(
+                    "piece " + piece + " has another hash than when the model was pulled. Check the proxy or mirror.");
+        }
+        host.bus().tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(root, piece, 1));
+    }
+}

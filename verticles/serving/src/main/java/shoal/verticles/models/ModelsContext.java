@@ -1,0 +1,53 @@
+package shoal.verticles.models;
+
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import shoal.codec.base.Bounds;
+import shoal.codec.models.ModelList;
+import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.Variable;
+import shoal.verticles.environment.Environment;
+import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.store.ShardStore;
+
+/** What this package's classes use of their machine. */
+record ModelsContext(LocalSwarmRecords book, CommandBus bus, ShardStore store, LocalModelFiles disk, Environment environment) {
+    Map<String, String> variables() {
+        return environment.variables();
+    }
+
+    /** For the work of one order. The token is written nowhere. */
+    ModelsContext withHubToken(String token) {
+        var given = new HashMap<>(variables());
+        given.put(Variable.HF_TOKEN.name(), token);
+        return token.isEmpty() ? this : new ModelsContext(book, bus, store, disk, environment.withVariables(given));
+    }
+
+    ModelList list() {
+        return book.models().list();
+    }
+
+    /** Such a thread is never interrupted, since that would close the store's files. It looks at a flag between its steps. */
+    static void startThread(String name, Runnable work) {
+        Thread.ofPlatform().daemon().name(name).start(() -> {
+            try {
+                work.run();
+            } catch (CancellationException ended) { // The machine has ended, and its next start goes on with the work.
+            }
+        });
+    }
+
+    static String reason(Throwable failure) {
+        String reason = switch (failure) {
+            case NoSuchFileException missing -> missing.getFile() + " does not exist. Check the path.";
+            case AccessDeniedException denied ->
+                "this machine's user may not use " + denied.getFile() + ". Check its permissions.";
+            default -> Objects.requireNonNullElse(failure.getMessage(), failure.toString());
+        };
+        return Bounds.abridge(reason, 2_000);
+    }
+}
