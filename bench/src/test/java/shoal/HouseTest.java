@@ -170,7 +170,7 @@ class HouseTest {
         may("verticles.prefix", "verticles.order");
         may("verticles.api.routing", "codec.command", "verticles.client");
         may("verticles.machine", "verticles.inferencestage", "verticles.forecast");
-        // These read the picture of the swarm, or a part of it.
+        // These read the cluster state, or a part of it.
         for (String reader : List.of(
                 "api",
                 "api.anthropic",

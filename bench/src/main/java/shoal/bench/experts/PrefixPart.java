@@ -21,7 +21,7 @@ import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.prefix.DiskPrefixSource;
 import shoal.verticles.store.FileHasher;
 
-/** How soon a kept prefix is ready in a model that was just opened, beside the time that reading its tokens takes. */
+/** How soon a kept prefix is ready in a model that was just opened, beside the time that prefilling its tokens takes. */
 final class PrefixPart implements Part {
     /** The measures of SmolLM2-135M, with a longer context. */
     private static final Recipe SHAPE =
@@ -40,13 +40,13 @@ final class PrefixPart implements Part {
         Path made = setup.scratch().resolve("prefixes");
         int[] prompt = new Random(1).ints(count + 1, 3, 500).toArray();
         List<LocalGenerator.Token> expected;
-        long readNanos;
+        long prefillNanos;
         long bytes;
         try (var first = new TimedModel(model, null, 0);
                 SequenceMemory memory = first.stage().openSequence()) {
             long begun = System.nanoTime();
             PrefixStates.read(first.stage(), memory, prompt, count, _ -> {});
-            readNanos = System.nanoTime() - begun;
+            prefillNanos = System.nanoTime() - begun;
             PrefixHeader header = PrefixStates.describe(
                     first.kind(root), first.stage().range(), PageHashes.of(prompt, count), List.of(), memory);
             bytes = Files.size(new PrefixStore(made, report::fail)
@@ -61,17 +61,17 @@ final class PrefixPart implements Part {
                 report.fail(
                         "the kept prefix gave " + again.supplied() + " of " + count + " tokens, or another answer.");
             }
-            report.row("what", "reading " + count + " tokens", "value", readNanos / 1e9, "unit", "s");
+            report.row("what", "reading " + count + " tokens", "value", prefillNanos / 1e9, "unit", "s");
             report.row("what", "their kept prefix", "value", bytes / 1e6, "unit", "MB");
             report.row("what", "finding, checking and loading it", "value", again.supplyNanos() / 1e9, "unit", "s");
             report.row(
                     "what",
                     "the same as a share of reading",
                     "value",
-                    (double) again.supplyNanos() / readNanos,
+                    (double) again.supplyNanos() / prefillNanos,
                     "unit",
                     "");
-            report.ratio("prefix: reading / loading", (double) readNanos / again.supplyNanos(), AIM);
+            report.ratio("prefix: reading / loading", (double) prefillNanos / again.supplyNanos(), AIM);
             report.note(
                     "The prefix is loaded into a model that was opened anew; the system's page cache may still hold its file.");
         }

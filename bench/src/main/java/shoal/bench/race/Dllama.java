@@ -93,7 +93,7 @@ public final class Dllama implements AutoCloseable {
         return theirs;
     }
 
-    /** Loads the model, reads a prompt of two tokens or more, and answers. */
+    /** Loads the model, prefills a prompt of two tokens or more, and answers. */
     public Rates turn(int promptTokens, int answerTokens) throws IOException, InterruptedException {
         int port;
         try (var free = new ServerSocket(0, 1, InetAddress.getByName(HOST))) {

@@ -285,7 +285,7 @@ final class DailyServer implements AutoCloseable {
     private HttpURLConnection open(String path) throws IOException {
         var request = (HttpURLConnection)
                 URI.create("http://127.0.0.1:" + launch.port() + path).toURL().openConnection(Proxy.NO_PROXY);
-        request.setReadTimeout((int) Duration.ofHours(2).toMillis()); // Ollama is silent while it reads a prompt.
+        request.setReadTimeout((int) Duration.ofHours(2).toMillis()); // Ollama is silent while it prefills a prompt.
 
         return request;
     }

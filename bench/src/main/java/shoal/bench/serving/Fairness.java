@@ -10,13 +10,13 @@ import shoal.bench.report.Report;
 
 /**
  * An agent's conversation on nodes with the shipped profile: short answers beside its long first turn, its second turn, a changed line in
- * its middle, and a request right after it is cancelled. The long prompt is read only once, because that takes minutes.
+ * its middle, and a request right after it is cancelled. The long prompt is prefilled only once, because that takes minutes.
  */
 final class Fairness {
     private static final String LINE = "She went to the park and played with her friend.\n";
     private static final String OTHER_LINE = "He stayed at home.\n";
 
-    /** Shares of the long prompt that are read when a short answer is asked for. */
+    /** Shares of the long prompt that are prefilled when a short answer is asked for. */
     private static final double[] DEPTHS = {0.05, 0.5, 0.9};
 
     /** The second turn is longer by this share. */
@@ -66,14 +66,14 @@ final class Fairness {
     private double firstTurn(Client client, String prompt, int promptTokens, Client.Answer alone)
             throws IOException, InterruptedException {
         double others = client.work().tokens().getFirst();
-        Future<Client.Answer> reading = client.askLater(prompt, 1);
+        Future<Client.Answer> prefill = client.askLater(prompt, 1);
         var beside = new ArrayList<Client.Answer>();
         for (double share : DEPTHS) {
             int depth = (int) (share * promptTokens);
             progress.accept("fairness: reading up to token " + depth + " …");
-            awaitTokens(client, others + depth, reading, 250);
+            awaitTokens(client, others + depth, prefill, 250);
             Client.Answer brief = brief(client, settings.tokens());
-            if (reading.isDone()) {
+            if (prefill.isDone()) {
                 report.note(
                         "The long prompt ended before the short answer at token " + depth + "; raise --long-prompt.");
                 break;
@@ -82,7 +82,7 @@ final class Fairness {
             gaps("a short answer beside token " + depth, brief);
             beside.add(brief);
         }
-        Client.Answer first = checked(Client.await(reading));
+        Client.Answer first = checked(Client.await(prefill));
         double seconds = first.firstTokenSeconds() - decodingSeconds(beside);
         turn("first turn", first, seconds);
         beside.stream()
@@ -105,9 +105,9 @@ final class Fairness {
     /** Cancels just after a part has begun, which is the worst moment. */
     private void cancel(Client client, String prompt) throws IOException, InterruptedException {
         Work before = client.work();
-        Future<?> reading = client.askUnread(prompt);
-        awaitTokens(client, before.tokens().getFirst() + 1, reading, 50);
-        if (!reading.cancel(true)) {
+        Future<?> prefill = client.askUnread(prompt);
+        awaitTokens(client, before.tokens().getFirst() + 1, prefill, 50);
+        if (!prefill.cancel(true)) {
             report.note("The prompt ended before it could be cancelled; raise --long-prompt.");
             return;
         }
@@ -119,10 +119,10 @@ final class Fairness {
                 "parts computed after the cancel", Math.round(client.work().batchesSince(then)) - 1);
     }
 
-    /** Only the metrics tell how far a prompt is read. */
-    private static void awaitTokens(Client client, double tokens, Future<?> reading, int pollMillis)
+    /** Only the metrics tell how far a prompt is prefilled. */
+    private static void awaitTokens(Client client, double tokens, Future<?> prefill, int pollMillis)
             throws IOException, InterruptedException {
-        while (!reading.isDone() && client.work().tokens().getFirst() < tokens) {
+        while (!prefill.isDone() && client.work().tokens().getFirst() < tokens) {
             Thread.sleep(pollMillis);
         }
     }

@@ -204,9 +204,9 @@ final class HomeEvening {
     }
 
     private void rates(String when) throws IOException, InterruptedException {
-        Client.Answer read = ask(laptop, name, nextLongPrompt(), 1, _ -> {});
-        double promptSeconds = secondsSince(read.askedNanos());
-        check("the prompt " + when, read, 1, "");
+        Client.Answer prefilled = ask(laptop, name, nextLongPrompt(), 1, _ -> {});
+        double promptSeconds = secondsSince(prefilled.askedNanos());
+        check("the prompt " + when, prefilled, 1, "");
         Client.Answer answer = ask(laptop, TOKENS);
         check("the answer " + when, answer, TOKENS, alone.text());
         double tokenSeconds = Arrays.stream(answer.sortedGapsMillis()).sum() / 1000 / (TOKENS - 1);

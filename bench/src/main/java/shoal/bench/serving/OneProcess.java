@@ -30,10 +30,10 @@ record OneProcess(String text, double promptSeconds, double tokenSeconds) {
         JsonNode answer = JsonMapper.shared()
                 .readTree(run(model, prompt, tokens, "--json").printed());
         Run plain = run(model, prompt, tokens);
-        Run read = run(model, longPrompt, 1);
+        Run prefilled = run(model, longPrompt, 1);
         return new OneProcess(
                 answer.path("text").asString(""),
-                Math.max(LEAST_SECONDS, read.firstSeconds() - plain.firstSeconds()),
+                Math.max(LEAST_SECONDS, prefilled.firstSeconds() - plain.firstSeconds()),
                 Math.max(LEAST_SECONDS, plain.lastSeconds() - plain.firstSeconds())
                         / Math.max(1, answer.path("tokens").size() - 1));
     }

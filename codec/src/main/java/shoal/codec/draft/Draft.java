@@ -35,11 +35,11 @@ public final class Draft {
     boolean complete;
     /** Whether the grammar or the draft model was asked in vain for the next position. */
     boolean askedInVain;
-    /** How many tokens the draft model has read, and where its window began then; -1 until {@link DraftModelBudget} has met it. */
-    int readByModel = -1;
+    /** How many tokens the draft model has prefilled, and where its window began then; -1 until {@link DraftModelBudget} has met it. */
+    int prefilledByModel = -1;
 
-    int readFrom;
-    /** The time that the draft model would have saved, had it read the text. */
+    int prefilledFrom;
+    /** The time that the draft model would have saved, had it prefilled the text. */
     double forgoneMicros;
     /** How often the draft model is still asked only to measure it. */
     int trials;
@@ -166,7 +166,7 @@ public final class Draft {
 
     private void cut(int kept) {
         places.subList(kept, size()).clear();
-        readByModel = Math.min(readByModel, end());
+        prefilledByModel = Math.min(prefilledByModel, end());
         moved();
     }
 

@@ -5,8 +5,8 @@ import org.jspecify.annotations.Nullable;
 
 /** What the draft model takes, and when it may run although that token alone does not repay it. */
 final class DraftModelBudget {
-    /** It reads so many tokens in the time that it drafts one. */
-    private static final double READ_PER_DRAFTED = 5;
+    /** It prefills so many tokens in the time that it drafts one. */
+    private static final double PREFILLED_PER_DRAFTED = 5;
     /** An answer is expected to save this multiple of what it could have saved so far. */
     private static final double OUTLOOK = 4;
     /** A model that does not pay is measured again, for this share of the steps' time. */
@@ -27,23 +27,23 @@ final class DraftModelBudget {
         return tokenMicros;
     }
 
-    /** The work for the next draft token, in units of {@link #tokenMicros}. It includes the text that the model has not read. */
+    /** The work for the next draft token, in units of {@link #tokenMicros}. It includes the text that the model has not prefilled. */
     static double work(Draft draft) {
         int start = draft.windowStart();
-        int read = draft.readFrom == start ? Math.max(start, draft.readByModel) : start;
-        return 1 + Math.max(0, draft.end() - read - 2) / READ_PER_DRAFTED;
+        int prefilled = draft.prefilledFrom == start ? Math.max(start, draft.prefilledByModel) : start;
+        return 1 + Math.max(0, draft.end() - prefilled - 2) / PREFILLED_PER_DRAFTED;
     }
 
-    /** A text that begins like the last one inherits what was read of that, and what reading it would have saved. */
+    /** A text that begins like the last one inherits what was prefilled of that, and what prefilling it would have saved. */
     void meet(Draft draft) {
-        if (draft.readByModel >= 0) {
+        if (draft.prefilledByModel >= 0) {
             return;
         }
-        draft.readByModel = 0;
+        draft.prefilledByModel = 0;
         if (last != null) {
             int common = draft.commonPrefix(last);
-            draft.readByModel = Math.min(common, last.readByModel);
-            draft.readFrom = last.readFrom;
+            draft.prefilledByModel = Math.min(common, last.prefilledByModel);
+            draft.prefilledFrom = last.prefilledFrom;
             draft.forgoneMicros = last.forgoneMicros
                     * Math.max(0, common - draft.windowStart())
                     / (draft.end() - draft.windowStart());
@@ -52,8 +52,8 @@ final class DraftModelBudget {
     }
 
     void learn(Draft draft, double work, double micros) {
-        draft.readByModel = draft.end();
-        draft.readFrom = draft.windowStart();
+        draft.prefilledByModel = draft.end();
+        draft.prefilledFrom = draft.windowStart();
         draft.forgoneMicros = 0;
         draft.trials = Math.max(0, draft.trials - 1);
         recentMicros[(int) (samples++ % recentMicros.length)] = micros / work;
@@ -70,7 +70,7 @@ final class DraftModelBudget {
         }
     }
 
-    /** Whether reading the text pays by now. A short answer to a long prompt ends before it does (the ski rental problem). */
+    /** Whether prefilling the text pays by now. A short answer to a long prompt ends before it does (the ski rental problem). */
     boolean affords(Draft draft, double savedMicros) {
         draft.forgoneMicros += savedMicros;
         return OUTLOOK * draft.forgoneMicros >= (work(draft) - 1) * tokenMicros;

@@ -62,7 +62,7 @@ public final class DraftPolicy {
         }
     }
 
-    /** Where a draft model's window begins. It moves by half its length at a time, since each move has it read again. */
+    /** Where a draft model's window begins. It moves by half its length at a time, since each move has it prefilled again. */
     public static int windowStart(int tokens, int window) {
         return Math.max(0, tokens / (window / 2) - 1) * (window / 2);
     }

@@ -2,7 +2,7 @@ package shoal.codec.draft;
 
 /** How large a model may be that drafts for another without having been named. */
 public final class SiblingSize {
-    /** A model of more than this part of the size reads too long for what it saves. */
+    /** A model of more than this part of the size prefills too long for what it saves. */
     private static final int PART = 4;
 
     /** The step of a smaller model is too short to repay a second one. */

@@ -25,7 +25,7 @@ final class TensorParallelCostModel {
     static final double FRAMING = 1538.0 / 1448;
 
     /**
-     * A node reads so many tokens of a prompt in the time of one of an answer. Nodes measure only the latter. This is a figure for many cores; with
+     * A node prefills so many tokens of a prompt in the time of one of an answer. Nodes measure only the latter. This is a figure for many cores; with
      * few it is lower, and a group gains more than predicted.
      */
     private static final double PROMPT_SPEEDUP = 8;

@@ -6,10 +6,10 @@ import java.util.OptionalLong;
 import shoal.codec.base.TimeLeft;
 
 /**
- * How far one prompt is read. Commands, the page and streams all show its {@link #text}.
+ * How far one prompt is prefilled. Commands, the page and streams all show its {@link #text}.
  *
  * @param user whose prompt it is. Its length is nobody else's business
- * @param machines the names of those that read it
+ * @param machines the names of those that prefill it
  * @param hindrance what slows it; empty for nothing
  */
 public record PromptProgress(

@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Pauses the sequences of a user with many requests while a prompt of a user with few is read. That user then has no precedence for as
+ * Pauses the sequences of a user with many requests while a prompt of a user with few is prefilled. That user then has no precedence for as
  * long as it has lasted, so whoever asks without pause gets it half of the time.
  */
 final class FairSharePreemption {

@@ -156,7 +156,7 @@ record PipelinePlanPhase(
     private boolean canWait(UpkeepInput.Planned plan) {
         return !room.isShort(plan.context())
                 && routes.serving instanceof Way way
-                && (turn.readsLongPrompt()
+                && (turn.prefillsLongPrompt()
                         || turn.answers() > 0
                                 && room.pages(LayerInventory.stagesOf(way), plan.context())
                                 && room.pages(LayerInventory.stagesOf(plan.cut(), plan.nodes()), plan.context()))

@@ -11,14 +11,14 @@ final class ReconcileContext {
     static final long NEVER = Long.MAX_VALUE;
 
     private final IntSupplier answers;
-    private final BooleanSupplier readsLongPrompt;
+    private final BooleanSupplier prefillsLongPrompt;
     private final List<UpkeepEffect> pending = new ArrayList<>();
     private long nowNanos;
     private long lastTicket;
     private String toldWaiting = "";
 
-    ReconcileContext(IntSupplier answers, BooleanSupplier readsLongPrompt) {
-        this.readsLongPrompt = readsLongPrompt;
+    ReconcileContext(IntSupplier answers, BooleanSupplier prefillsLongPrompt) {
+        this.prefillsLongPrompt = prefillsLongPrompt;
         this.answers = answers;
     }
 
@@ -40,8 +40,8 @@ final class ReconcileContext {
         return answers.getAsInt();
     }
 
-    boolean readsLongPrompt() {
-        return readsLongPrompt.getAsBoolean();
+    boolean prefillsLongPrompt() {
+        return prefillsLongPrompt.getAsBoolean();
     }
 
     /** A number by which the answer to an effect is known. */

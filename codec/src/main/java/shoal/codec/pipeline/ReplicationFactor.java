@@ -12,7 +12,7 @@ final class ReplicationFactor {
     /** A stage's first spare waits for no pause, since machines may keep coming and going. */
     static final int AT_ONCE = 2;
 
-    /** Spares read a long prompt together with the stage. Layers divide too unevenly among more of them. */
+    /** Spares prefill a long prompt together with the stage. Layers divide too unevenly among more of them. */
     private static final int FOR_LONG_PROMPTS = 12;
 
     /** A shorter rush would be over before any layers had come. */
@@ -49,7 +49,7 @@ final class ReplicationFactor {
     void observe(ReconcileContext turn, int nodes, boolean areSparesLoading) {
         int wanted = Math.min(
                 nodes,
-                Math.max(turn.answers(), copies <= FOR_LONG_PROMPTS && turn.readsLongPrompt() ? FOR_LONG_PROMPTS : 0));
+                Math.max(turn.answers(), copies <= FOR_LONG_PROMPTS && turn.prefillsLongPrompt() ? FOR_LONG_PROMPTS : 0));
         resumeNanos = turn.nowNanos() >= resumeNanos ? NEVER : resumeNanos;
         if (turn.nowNanos() >= growNanos) {
             growNanos = NEVER;

@@ -466,7 +466,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         return this;
     }
 
-    /** @param bounds gives the position up to which a session's prompt may be read now */
+    /** @param bounds gives the position up to which a session's prompt may be prefilled now */
     public void pausingPrompts(LongToIntFunction bounds) {
         batchBuilder.pauseAt(bounds);
     }
@@ -506,7 +506,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 : 0;
     }
 
-    /** Null unless the stages are reading this session's prompt. */
+    /** Null unless the stages are prefilling this session's prompt. */
     public @Nullable Prompt prompt(long session) {
         return state == State.RUNNING && sequences.get(session) instanceof Sequence it && it.isInPrefill()
                 ? new Prompt(

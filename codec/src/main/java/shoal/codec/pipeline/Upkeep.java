@@ -65,9 +65,9 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         this(settings, answers, () -> false);
     }
 
-    /** @param readsLongPrompt whether a move now would interrupt much work */
-    public Upkeep(Settings settings, IntSupplier answers, BooleanSupplier readsLongPrompt) {
-        turn = new ReconcileContext(answers, readsLongPrompt);
+    /** @param prefillsLongPrompt whether a move now would interrupt much work */
+    public Upkeep(Settings settings, IntSupplier answers, BooleanSupplier prefillsLongPrompt) {
+        turn = new ReconcileContext(answers, prefillsLongPrompt);
         routes = new PipelineRouteState(turn, settings.nodes());
         layers = new LayerLoadController(turn, registry, routes, settings.spares());
         room = new ContextCapacity(turn, registry, routes, layers);

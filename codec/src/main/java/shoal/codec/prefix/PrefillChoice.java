@@ -1,9 +1,9 @@
 package shoal.codec.prefix;
 
 /**
- * Decides from measured times whether another machine should read a prompt.
+ * Decides from measured times whether another machine should prefill a prompt.
  *
- * @param tokens that the other machine would read, from the first one on
+ * @param tokens that the other machine would prefill, from the first one on
  * @param held how many of these this machine has computed already
  * @param bytes that would travel
  */
@@ -38,7 +38,7 @@ public record PrefillChoice(
         return remoteNanos() < MARGIN * localNanos();
     }
 
-    /** How long after the request the first positions must be here: by then this machine would have read them itself. */
+    /** How long after the request the first positions must be here: by then this machine would have prefilled them itself. */
     public long deadlineNanos(int positions) {
         double share = (double) positions / tokens;
         return GRACE_NANOS + (long) (share * localNanos() * (1 + positions / 2.0 / DEPTH_OF_DOUBLING));

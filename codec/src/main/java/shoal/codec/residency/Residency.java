@@ -37,7 +37,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
 
     private static final long REST_NANOS = Duration.ofSeconds(30).toNanos();
 
-    /** A picture that is read again within this time is not refreshed for it. */
+    /** A cluster state that is read again within this time is not refreshed for it. */
     private static final long FRESH_NANOS = Duration.ofSeconds(2).toNanos();
 
     private static final long FRESH_AMONG_MANY_NANOS = Duration.ofSeconds(5).toNanos();
@@ -222,7 +222,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 && !confirms
                 && neighbours.areMany()
                 && nowNanos < staleNanos) {
-            return effects; // Each request reads the picture several times, and a turn passes through all reports.
+            return effects; // Each request reads the cluster state several times, and a turn passes through all reports.
         }
         busy.forEach(file -> uses.note(file, nowNanos, Demand.UNSAID));
         boolean changed = take(input, nowNanos);

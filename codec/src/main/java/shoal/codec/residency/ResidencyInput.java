@@ -65,7 +65,7 @@ public sealed interface ResidencyInput
     record Disk(NodeId machine, DiskReport report, boolean isCurrent) implements ResidencyInput {}
 
     /**
-     * Someone reads the picture, so it should be fresh.
+     * Someone reads the cluster state, so it should be fresh.
      *
      * @param confirms whether {@link ResidencyEffect.Confirmed} is awaited
      */

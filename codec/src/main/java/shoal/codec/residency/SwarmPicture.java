@@ -67,7 +67,7 @@ public record SwarmPicture(
                         .toList());
     }
 
-    /** The picture for a request that another machine has handed on, and that must go no further. */
+    /** The cluster state for a request that another machine has handed on, and that must go no further. */
     public SwarmPicture alone() {
         return with(this::isOwn);
     }

@@ -279,7 +279,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
         if (from.equals(current)) {
             duty = told;
             if (told != null && told.takesRequests()) {
-                lostSinceNanos = NEVER; // It may read a long prompt for minutes before the next token.
+                lostSinceNanos = NEVER; // It may prefill a long prompt for minutes before the next token.
             }
             if (told == Duty.SERVING) {
                 askAtNanos = nowNanos + QUIET_NANOS;

@@ -30,7 +30,7 @@ final class AuditTrail {
         /** Tells whether all tokens have passed, so that {@link AuditTrail#isDue} is worth asking. */
         void mayFinish(RequestState row, boolean may);
 
-        void promptRead(RequestState row, RequestEvent.PromptRead read);
+        void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled);
 
         void release(RequestState row, ChosenToken token);
 
@@ -64,7 +64,7 @@ final class AuditTrail {
 
     private final List<Made> made = new ArrayList<>();
     private final Map<Epoch, Testimony> testimonies = new HashMap<>();
-    private RequestEvent.@Nullable PromptRead promptRead;
+    private RequestEvent.@Nullable PromptRead promptPrefilled;
     private boolean hasReleased;
 
     /** How many tokens the client wants, until that many are made; else 0. */
@@ -143,8 +143,8 @@ final class AuditTrail {
         }
     }
 
-    void promptRead(RequestEvent.PromptRead read) {
-        promptRead = read;
+    void promptPrefilled(RequestEvent.PromptRead prefilled) {
+        promptPrefilled = prefilled;
     }
 
     void sampled(ChosenToken token) {
@@ -206,7 +206,7 @@ final class AuditTrail {
         switch (effect) {
             case Checkpoints.Effect.Check wish -> check(wish);
             case Checkpoints.Effect.Deliver(int index) -> {
-                tellPromptRead();
+                tellPromptPrefilled();
                 course.release(row, made.get(index).token());
             }
             case Checkpoints.Effect.Redo(int count) -> {
@@ -216,7 +216,7 @@ final class AuditTrail {
             }
             case Checkpoints.Effect.Stop() -> course.stop(row);
             case Checkpoints.Effect.Finish(Frame.StopReason reason, int count) -> {
-                tellPromptRead();
+                tellPromptPrefilled();
                 course.finish(
                         row,
                         reason,
@@ -226,9 +226,9 @@ final class AuditTrail {
         }
     }
 
-    private void tellPromptRead() {
-        if (!hasReleased && promptRead != null) {
-            course.promptRead(row, promptRead);
+    private void tellPromptPrefilled() {
+        if (!hasReleased && promptPrefilled != null) {
+            course.promptPrefilled(row, promptPrefilled);
         }
         hasReleased = true;
     }

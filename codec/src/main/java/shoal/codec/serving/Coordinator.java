@@ -130,7 +130,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         this.settings = settings;
         this.world = world;
         succession = new Succession(world.self().id());
-        upkeep = new Upkeep(settings.placement(), this::requestCount, this::readsLongPrompt);
+        upkeep = new Upkeep(settings.placement(), this::requestCount, this::prefillsLongPrompt);
         upkeep.placeFor(() -> engine == null ? 0 : engine.demand());
         election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
         placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
@@ -285,8 +285,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         return new Frame.AskLease(settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
     }
 
-    private boolean readsLongPrompt() {
-        return engine != null && engine.readsLongPrompt();
+    private boolean prefillsLongPrompt() {
+        return engine != null && engine.prefillsLongPrompt();
     }
 
     public int requestCount() {

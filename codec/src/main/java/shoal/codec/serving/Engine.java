@@ -58,7 +58,7 @@ import shoal.codec.wire.SamplingState;
  * <p>An engine has no thread and no socket, so a coordinator makes a second one to try a pipeline while the first serves.
  */
 public final class Engine implements Machine<EngineInput, EngineEffect> {
-    /** Layers do not move for speed alone while a prompt of this length is read. */
+    /** Layers do not move for speed alone while a prompt of this length is prefilled. */
     private static final int LONG_PROMPT = 1024;
 
     private final long number;
@@ -213,7 +213,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                 .divergence(user, prompt);
     }
 
-    /** The prompts that are being read: the primary's first, in the order in which they began. */
+    /** The prompts that are being prefilled: the primary's first, in the order in which they began. */
     public List<PromptProgress> prompts() {
         return replicas.all().stream().flatMap(each -> each.prompts().stream()).toList();
     }
@@ -228,7 +228,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     /** Among many requests there is always such a prompt, so none holds a move back then. */
-    boolean readsLongPrompt() {
+    boolean prefillsLongPrompt() {
         return size() < QueueLimits.CROWD && prompts().stream().anyMatch(prompt -> prompt.tokens() >= LONG_PROMPT);
     }
 
@@ -509,11 +509,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private final class Computed implements ModelReplica.Requests {
         @Override
-        public void promptRead(RequestState row, RequestEvent.PromptRead read) {
+        public void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled) {
             if (row.audit == null) {
-                tell(row.id(), read);
+                tell(row.id(), prefilled);
             } else {
-                row.audit.promptRead(read);
+                row.audit.promptPrefilled(prefilled);
             }
         }
 
@@ -613,8 +613,8 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
 
         @Override
-        public void promptRead(RequestState row, RequestEvent.PromptRead read) {
-            tell(row.id(), read);
+        public void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled) {
+            tell(row.id(), prefilled);
         }
 
         @Override

@@ -6,7 +6,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.LayerRange;
 
 /**
- * The nodes that have layers in memory and may read a prompt with them: stages, spares and reserves.
+ * The nodes that have layers in memory and may prefill a prompt with them: stages, spares and reserves.
  *
  * @param positionBytes of KV cache, for one position in an average layer
  * @param snapshotBytes of the state that cannot be cut, in an average layer

@@ -43,7 +43,7 @@ final class ModelReplica {
 
     /** The engine, in which the requests live. */
     interface Requests {
-        void promptRead(RequestState row, RequestEvent.PromptRead read);
+        void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled);
 
         void sampled(RequestState row, ChosenToken token);
 
@@ -115,7 +115,7 @@ final class ModelReplica {
         var host = new CacheHost();
         cache = new ExternalKvCache(number, stages, scheduler, context.mover(), bySession, context.clock(), host);
         sharing =
-                new ParallelPrefill(number, stages, scheduler, context, host::schedule, node -> set.mayRead(node, this));
+                new ParallelPrefill(number, stages, scheduler, context, host::schedule, node -> set.mayPrefill(node, this));
     }
 
     boolean owns(long pipeline) {
@@ -149,20 +149,20 @@ final class ModelReplica {
         return bySession.isEmpty() ? context.nowNanos() - usedNanos : 0;
     }
 
-    /** The prompts that are being read, in the order in which they began. */
+    /** The prompts that are being prefilled, in the order in which they began. */
     List<PromptProgress> prompts() {
         var all = new ArrayList<PromptProgress>();
         eachPrompt((row, prompt) -> {
-            Set<NodeId> readers = sharing.readersOf(row.session).nodes();
+            Set<NodeId> prefillers = sharing.prefillersOf(row.session).nodes();
             int tokens = prompt.request().tokens().size();
             all.add(new PromptProgress(
                     row.id(),
                     row.request.user(),
                     prompt.computed(),
                     tokens,
-                    readers.stream().map(world::nameOf).sorted().toList(),
+                    prefillers.stream().map(world::nameOf).sorted().toList(),
                     row.pace.secondsUntil(tokens),
-                    hindrance(row, readers)));
+                    hindrance(row, prefillers)));
         });
         return all;
     }
@@ -176,8 +176,8 @@ final class ModelReplica {
         }
     }
 
-    private String hindrance(RequestState row, Set<NodeId> readers) {
-        return readers.stream()
+    private String hindrance(RequestState row, Set<NodeId> prefillers) {
+        return prefillers.stream()
                 .filter(world::isInUse)
                 .sorted()
                 .findFirst()
@@ -235,13 +235,13 @@ final class ModelReplica {
         cache.advance(input);
         sharing.advance(this::mayShare, context.nowNanos());
         eachPrompt((row, prompt) -> {
-            row.pace.reached(prompt.computed(), sharing.readersOf(row.session), context.nowNanos());
+            row.pace.reached(prompt.computed(), sharing.prefillersOf(row.session), context.nowNanos());
             cache.reached(row, prompt.computed());
         });
         cache.advance(new EngineInput.Tick()); // The two above may have admitted a sequence, or queued a mirror.
     }
 
-    /** Like a kept prefix, shared reading gives the stages pages that they have not computed. */
+    /** Like a kept prefix, shared prefilling gives the stages pages that they have not computed. */
     private boolean mayShare(long session) {
         return stands
                 && !pagesExperts
@@ -472,7 +472,7 @@ final class ModelReplica {
             case Scheduler.Effect.PromptRead(long session, int cached, var scores) ->
                 with(
                         session,
-                        row -> requests.promptRead(
+                        row -> requests.promptPrefilled(
                                 row, new RequestEvent.PromptRead(Math.min(cached, row.mostCached), scores)));
             case Scheduler.Effect.Emit emit ->
                 with(

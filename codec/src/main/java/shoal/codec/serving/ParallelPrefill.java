@@ -26,7 +26,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
- * Has the spares read a long prompt together with the stages (ADR 68). They form a second pipeline of {@link PrefillPipeline}, whose KV pages are
+ * Has the spares prefill a long prompt together with the stages (ADR 68). They form a second pipeline of {@link PrefillPipeline}, whose KV pages are
  * copied into the answering stages as they come. The prompt stays the {@link Scheduler}'s, which only pauses it. So whatever fails here,
  * the stages go on from the last copied page.
  */
@@ -50,13 +50,13 @@ final class ParallelPrefill {
     private static final long IDLE_NANOS = Duration.ofMinutes(10).toNanos();
 
     private enum Phase {
-        /** The stages read alone, if there is a prompt. */
+        /** The stages prefill alone, if there is a prompt. */
         ALONE,
         /** The stages still do, while the sections open and get the pages so far. That measures their links. */
         PREPARING,
         /** The prompt is paused, and the sections get its last pages. */
         SEEDING,
-        READING
+        PREFILLING
     }
 
     private final long number;
@@ -88,12 +88,12 @@ final class ParallelPrefill {
     private LayerHolders holders = LayerHolders.NONE;
     private long session;
 
-    /** The stages read the prompt only up to here. */
+    /** The stages prefill the prompt only up to here. */
     private int bound = Integer.MAX_VALUE;
 
     private int reviewAt;
     private int briefUntil;
-    private int read;
+    private int prefilled;
     private int end;
     private int chunk;
     private boolean linkSlows;
@@ -137,11 +137,11 @@ final class ParallelPrefill {
         return phase != Phase.ALONE;
     }
 
-    boolean reads(long asked) {
+    boolean prefills(long asked) {
         return asked == session && isAtWork();
     }
 
-    boolean readsOn(NodeId node) {
+    boolean prefillsOn(NodeId node) {
         return isAtWork() && sections != null && sections.stages.runOn(node);
     }
 
@@ -151,7 +151,7 @@ final class ParallelPrefill {
                 && sections instanceof PrefillPipeline open
                 && open.remote()
                         .mapToObj(open::node)
-                        .anyMatch(node -> other.readsOn(node) && !other.answering.runOn(node));
+                        .anyMatch(node -> other.prefillsOn(node) && !other.answering.runOn(node));
     }
 
     /** The memory that the sections take on another pipeline's nodes, in positions of that pipeline. */
@@ -180,18 +180,18 @@ final class ParallelPrefill {
         return deadlineNanos;
     }
 
-    /** The pipeline that reads this session now. */
-    Pipeline readersOf(long asked) {
+    /** The pipeline that prefills this session now. */
+    Pipeline prefillersOf(long asked) {
         return asked == session && isPaused() && sections != null ? sections.stages.pipeline() : answering.pipeline();
     }
 
-    /** Whether this session would be read much faster over better links. */
+    /** Whether this session would be prefilled much faster over better links. */
     boolean isSlowedByLink(long asked) {
         return asked == session && linkSlows;
     }
 
     private boolean isPaused() {
-        return phase == Phase.SEEDING || phase == Phase.READING;
+        return phase == Phase.SEEDING || phase == Phase.PREFILLING;
     }
 
     /** Call it before a prompt's first chunk. With spares at hand, that is only long enough to be timed. */
@@ -230,7 +230,7 @@ final class ParallelPrefill {
                 if (open.passed(result) instanceof Slice passed) {
                     reviewAt = isTimed(open) ? reviewAt : 0;
                     speeds.computed(open.stages.pipeline(), passed.tokenCount(), result.busyMicros(), now);
-                    read = passed.end();
+                    prefilled = passed.end();
                     advancedNanos = now;
                 }
             }
@@ -271,7 +271,7 @@ final class ParallelPrefill {
             }
         } else if (seeds) {
             wish.targets().forEach(target -> open.holds(target.stage(), wish.to()));
-        } else if (phase == Phase.READING) {
+        } else if (phase == Phase.PREFILLING) {
             stops.headSet(wish.to(), true).clear();
             bound = wish.to();
             scheduler.connector().appended(session, wish.from(), wish.to());
@@ -323,7 +323,7 @@ final class ParallelPrefill {
         int before = bound;
         if (prompt == null
                 || prompt.computed() < bound
-                        && (phase == Phase.READING || phase == Phase.SEEDING && prompt.isAtRest())) {
+                        && (phase == Phase.PREFILLING || phase == Phase.SEEDING && prompt.isAtRest())) {
             phase = Phase.ALONE; // It has ended, or was preempted.
         } else {
             advance(prompt);
@@ -389,7 +389,7 @@ final class ParallelPrefill {
             measured = last;
             speeds.computed(answering.pipeline(), last.tokens(), last.busyMicros(), nowNanos);
         }
-        if (phase != Phase.READING && !mayGoOn()) {
+        if (phase != Phase.PREFILLING && !mayGoOn()) {
             phase = Phase.ALONE;
         } else if (phase == Phase.ALONE
                 && prompt.lastChunk() != null
@@ -407,8 +407,8 @@ final class ParallelPrefill {
                 && prompt.computed() == bound) {
             seed(sections, prompt);
         }
-        if (phase == Phase.READING && sections != null) {
-            read(sections, prompt);
+        if (phase == Phase.PREFILLING && sections != null) {
+            prefilled(sections, prompt);
         }
     }
 
@@ -416,12 +416,12 @@ final class ParallelPrefill {
         return new ParallelPrefillPlanner(answering.pipeline(), holders, speeds, Float.BYTES * world.rowWidth(1));
     }
 
-    /** The stages read the last page themselves, which gives the first token and the prompt's last snapshot. */
+    /** The stages prefill the last page themselves, which gives the first token and the prompt's last snapshot. */
     private static int lastPage(Scheduler.Prompt prompt) {
         return (prompt.request().tokens().size() / PAGE - 1) * PAGE;
     }
 
-    /** The present cut, unless another is clearly better from this position on. Empty if the stages should read alone. */
+    /** The present cut, unless another is clearly better from this position on. Empty if the stages should prefill alone. */
     private List<ParallelPrefillPlanner.Section> bestCut(Scheduler.Prompt prompt, int from) {
         reviewAt = from + REVIEW_TOKENS;
         barred.values().removeIf(until -> nowNanos >= until);
@@ -452,10 +452,10 @@ final class ParallelPrefill {
         double least = planner.aloneMicros() * tokens;
         if (sections instanceof PrefillPipeline open
                 && able.containsAll(open.stages.pipeline().nodes())) {
-            double present = phase == Phase.READING
+            double present = phase == Phase.PREFILLING
                     ? planner.tokenMicros(open.cut) * tokens
                     : planner.micros(open.cut, Math.clamp(from - open.heldRemotely(), 0, lacking), tokens);
-            if (present < (phase == Phase.READING ? 1 : WORTH) * least) {
+            if (present < (phase == Phase.PREFILLING ? 1 : WORTH) * least) {
                 best = open.cut;
                 least = present;
             }
@@ -464,7 +464,7 @@ final class ParallelPrefill {
         // Between two machines, noise alone would move a layer back and forth within a prompt.
         best = !other.isEmpty()
                         && planner.micros(other, lacking, tokens)
-                                < (best.size() == 2 && phase == Phase.READING ? WORTH * WORTH : WORTH) * least
+                                < (best.size() == 2 && phase == Phase.PREFILLING ? WORTH * WORTH : WORTH) * least
                 ? other
                 : best;
         linkSlows = planner.isSlowedByLink(best, tokens);
@@ -538,8 +538,8 @@ final class ParallelPrefill {
     private void seed(PrefillPipeline open, Scheduler.Prompt prompt) {
         sendPages(open, open.all(), bound, prompt.hasStates(), prefix(prompt));
         if (copy == null) {
-            phase = Phase.READING;
-            read = bound;
+            phase = Phase.PREFILLING;
+            prefilled = bound;
             stops.clear();
             out.accept(new EngineEffect.Note(
                     false, "a prompt is read together from token " + bound + ", in " + open.stages.pipeline()));
@@ -606,7 +606,7 @@ final class ParallelPrefill {
         return isTimed(open) ? chunk : ParallelPrefillPlanner.LEAST_CHUNK;
     }
 
-    private void read(PrefillPipeline open, Scheduler.Prompt prompt) {
+    private void prefilled(PrefillPipeline open, Scheduler.Prompt prompt) {
         int sent = open.held(0);
         // Other requests keep their turns and their bounds only under the scheduler.
         if (sent < end
@@ -625,8 +625,8 @@ final class ParallelPrefill {
         sendChunks(open, prompt);
         Integer to = prompt.hasStates()
                 ? stops.higher(bound)
-                : Integer.valueOf(Math.min(read, bound + planner().step()));
-        if (copy == null && to != null && to > bound && to <= read) {
+                : Integer.valueOf(Math.min(prefilled, bound + planner().step()));
+        if (copy == null && to != null && to > bound && to <= prefilled) {
             copy(
                     open.all().mapToObj(open::place).toList(),
                     stagesOfPrompt(),
@@ -659,7 +659,7 @@ final class ParallelPrefill {
             if (prompt.hasStates() && to == stop) {
                 stops.add(stop);
             }
-            open.read(to, List.copyOf(stops));
+            open.prefill(to, List.copyOf(stops));
         }
     }
 }

@@ -14,7 +14,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.prefix.PageHashes;
 
 /**
- * Cuts the model into sections for reading one prompt, so that the slowest node or link takes the least time. Times are in microseconds.
+ * Cuts the model into sections for prefilling one prompt, so that the slowest node or link takes the least time. Times are in microseconds.
  *
  * @param answering the pipeline that gets the KV pages, and then answers
  * @param rowBytes what a token takes between two sections

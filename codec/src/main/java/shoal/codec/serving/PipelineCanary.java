@@ -18,7 +18,7 @@ import shoal.codec.wire.Sampling;
 
 /**
  * Tries a pipeline before a request depends on it, with an engine of its own: one canary token passes all stages. A swarm's first
- * pipeline then generates for the JIT compilers, until the first request comes. An embedding model reads the canary as a text of one token.
+ * pipeline then generates for the JIT compilers, until the first request comes. An embedding model prefills the canary as a text of one token.
  */
 final class PipelineCanary {
     /** Stands for the user of what a swarm generates for itself. */

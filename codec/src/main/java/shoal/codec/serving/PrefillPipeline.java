@@ -130,7 +130,7 @@ final class PrefillPipeline {
     }
 
     /** Sends the next chunk. All sections must hold the same. */
-    void read(int end, List<Integer> snapshots) {
+    void prefill(int end, List<Integer> snapshots) {
         Slice chunk = new Slice(session, held[0], end - held[0], false).withSnapshots(snapshots);
         underWay.put(nextNumber, chunk);
         stages.sendWork(new Frame.TokenBatch(

@@ -11,7 +11,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
 /**
- * How fast each node reads prompts, and how fast its link carries KV pages. A token costs more the deeper it lies, so nodes are compared
+ * How fast each node prefills prompts, and how fast its link carries KV pages. A token costs more the deeper it lies, so nodes are compared
  * within one chunk, and the last chunk gives the scale.
  */
 final class PrefillSpeeds {

@@ -6,7 +6,7 @@ import java.util.OptionalLong;
 import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
 
-/** Says when one prompt will be read. A token's time grows with its position, so a line is fitted to the times so far. */
+/** Says when one prompt will be prefilled. A token's time grows with its position, so a line is fitted to the times so far. */
 final class PrefillTimeEstimator {
     /** Pages come in bursts, so the time is taken over at least so long. */
     private static final long SAMPLE_NANOS = 1_000_000_000;
@@ -16,16 +16,16 @@ final class PrefillTimeEstimator {
     private record Sample(double position, int tokens, double tokenNanos) {}
 
     private final List<Sample> samples = new ArrayList<>();
-    private @Nullable Pipeline readers;
+    private @Nullable Pipeline prefillers;
     private int position;
     private boolean hasSettled;
     private long atNanos;
 
     void reached(int computed, Pipeline through, long nowNanos) {
-        // New readers begin with a pause or a burst, which says nothing of their pace.
-        if (through != readers || computed < position) {
+        // New prefill nodes begin with a pause or a burst, which says nothing of their pace.
+        if (through != prefillers || computed < position) {
             hasSettled = false;
-            readers = through;
+            prefillers = through;
             samples.clear();
         } else if (computed > position && nowNanos - atNanos >= SAMPLE_NANOS) {
             if (hasSettled) {

@@ -288,7 +288,7 @@ final class ReplicaDispatcher {
             RequestState row, ModelReplica source, Function<ModelReplica, ReplicaLoadBalancer.Load> loadOf) {
         if (row.moves > MOST_MOVES
                 || context.nowNanos() < row.staysUntilNanos
-                || source.sharing.reads(row.session)
+                || source.sharing.prefills(row.session)
                 || !(source.scheduler.workload().job(row.session) instanceof SchedulerLoad.Job job)
                 || job.isTied()) {
             return Optional.empty();

@@ -207,12 +207,12 @@ final class ReplicaSet {
                 .noFasterThan(first);
     }
 
-    /** A node reads for a pipeline while it has nothing to do for another. */
-    boolean mayRead(NodeId node, ModelReplica asker) {
+    /** A node prefills for a pipeline while it has nothing to do for another. */
+    boolean mayPrefill(NodeId node, ModelReplica asker) {
         for (ModelReplica other : all) {
             if (other != asker
                     && !other.rows().isEmpty()
-                    && (other.stages.runOn(node) || other.sharing.readsOn(node))) {
+                    && (other.stages.runOn(node) || other.sharing.prefillsOn(node))) {
                 return asker.stages.runOn(node);
             }
         }
@@ -388,7 +388,7 @@ final class ReplicaSet {
         return spares;
     }
 
-    /** A section's pages lie in the memory of its node's own pipeline. Sections that read go before its prefix cache, and idle ones after. */
+    /** A section's pages lie in the memory of its node's own pipeline. Sections that prefill go before its prefix cache, and idle ones after. */
     private void makeRoomForSections(ModelReplica guest) {
         for (ModelReplica host : all) {
             if (host == guest || !host.stands()) {

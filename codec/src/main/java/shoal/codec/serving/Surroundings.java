@@ -43,7 +43,7 @@ public interface Surroundings {
     /** What tokens stand for, for a receipt. */
     String text(List<Integer> tokens);
 
-    /** The trusted nodes that could read a prompt now. */
+    /** The trusted nodes that could prefill a prompt now. */
     default LayerHolders holders(Pipeline answering) {
         return LayerHolders.NONE;
     }

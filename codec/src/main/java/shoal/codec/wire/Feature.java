@@ -61,7 +61,7 @@ public enum Feature {
     ENTRANCE(null),
     /** The sender takes {@link Frame.Records}, in the place of a message for each kind of record. */
     RECORDS(null),
-    /** The sender takes word of how far its jobs' prompts are read. */
+    /** The sender takes word of how far its jobs' prompts are prefilled. */
     READING(null),
     /** The sender keeps answers for clients who are away, and takes copies of other machines'. */
     KEPT_ANSWERS(null);

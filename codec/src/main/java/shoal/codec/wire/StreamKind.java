@@ -40,7 +40,7 @@ public enum StreamKind {
     PREFIX(16),
     /** A coordinator has stages sign their work and other nodes recompute it; one question a stream. */
     AUDIT(17),
-    /** A machine has another one read a prompt, and gets its keys and values. */
+    /** A machine has another one prefill a prompt, and gets its keys and values. */
     PREFILL(18),
     /** A coordinator forms tensor-parallel groups, and their leaders invite the helpers; one question a stream. */
     GROUP(19),

@@ -229,7 +229,7 @@ class ResidencyOrdersTest {
     }
 
     @Test
-    void aPictureIsRefreshedEveryTwoSecondsAtMostAndAChangeIsToldAtOnce() {
+    void theClusterStateIsRefreshedEveryTwoSecondsAtMostAndAChangeIsToldAtOnce() {
         swarm(List.of(0, 1));
         hear();
         assertEquals("call b", feed(new ResidencyInput.Look(false)));

@@ -31,7 +31,7 @@ class RoutingTest {
             new ModelFacts("ab", 1, "llama", "F16", 2, 3, 512, "", List.of("completion"));
 
     /** Reads cards such as {@code desk:a:SERVING}. A star marks a leader that takes no requests. */
-    private static SwarmPicture picture(String cards, boolean isPrivate) {
+    private static SwarmPicture clusterState(String cards, boolean isPrivate) {
         List<CoordinatorCard> all = Stream.of(cards.split(" "))
                 .filter(card -> !card.isEmpty())
                 .map(card -> card.split(":"))
@@ -84,12 +84,12 @@ class RoutingTest {
         """)
     void aRequestGoesWhereItsModelIsServed(String cards, int waitedSeconds, String expected) {
         assertEquals(
-                expected, route(picture(cards, false), new Routing.Wish("a", true, null, Set.of()), waitedSeconds));
+                expected, route(clusterState(cards, false), new Routing.Wish("a", true, null, Set.of()), waitedSeconds));
     }
 
     @Test
     void aPrivateSwarmGetsTheWholeRequestAndAFailedCoordinatorNoSecond() {
-        SwarmPicture swarm = picture("here:a:STANDING_BY desk:a:SERVING", true);
+        SwarmPicture swarm = clusterState("here:a:STANDING_BY desk:a:SERVING", true);
         var wish = new Routing.Wish("a", true, null, Set.of());
         assertEquals("request to desk", route(swarm, wish, 0));
         assertEquals("wait", route(swarm, wish.without(MACHINES.get("desk")), 0));
@@ -100,7 +100,7 @@ class RoutingTest {
     void aRolesModelIsListedAndAMembersRemovedOneIsNot() {
         assertEquals(
                 List.of("a", "b", "roles"),
-                picture("desk:removed:SERVING old:roles:SERVING", false).models().stream()
+                clusterState("desk:removed:SERVING old:roles:SERVING", false).models().stream()
                         .map(ModelCard::name)
                         .toList());
     }
@@ -116,7 +116,7 @@ class RoutingTest {
                 List.of(),
                 List.of(),
                 "",
-                picture("desk:a:SERVING", false).cards().getFirst().withGpuBytes(7));
+                clusterState("desk:a:SERVING", false).cards().getFirst().withGpuBytes(7));
         var report = new Report(1, 1, 1, 1, List.of(), Map.of(), Map.of("a", runner), Set.of());
         assertEquals(report, Report.of(report.toFrame()));
     }
@@ -125,7 +125,7 @@ class RoutingTest {
     void messagesHaveTheNamesThatPeopleKnow() {
         var pulled = new SwarmModel(
                 "tales-6c804454.gguf", ModelPreset.named(List.of("tales")), null, null, FACTS, Instant.EPOCH, false);
-        var inventory = new Inventory(picture("", false).inventory().members(), true, false, List.of(pulled));
+        var inventory = new Inventory(clusterState("", false).inventory().members(), true, false, List.of(pulled));
         assertEquals(
                 "desk lacks tales.",
                 inventory.spell("node " + MACHINES.get("desk").toShortHex() + " lacks tales-6c804454.gguf."));

@@ -57,14 +57,14 @@ class SwarmPictureTest {
         loads.add(new ModelState(file, phase, reason, null, 0, List.of(), List.of()));
     }
 
-    private SwarmPicture picture() {
+    private SwarmPicture clusterState() {
         return new SwarmPicture(
                 id(0), new Inventory(members, isOwner, false, models), Map.of(), cards, hasSteward, loads);
     }
 
     private String find(String name) {
         try {
-            return Routing.find(picture(), name, "gpt-4"::equals).file();
+            return Routing.find(clusterState(), name, "gpt-4"::equals).file();
         } catch (CommandException refusal) {
             return refusal.code() + ": " + refusal.getMessage();
         }
@@ -110,28 +110,28 @@ class SwarmPictureTest {
         assertEquals(
                 "NOT_READY: the model 'x' is not known yet, and a coordinator is still looking for its model; ask again",
                 find("x"));
-        assertEquals(List.of(id(1), id(2)), picture().coordinatorsOf("a"));
+        assertEquals(List.of(id(1), id(2)), clusterState().coordinatorsOf("a"));
         assertEquals(
                 List.of("a", "b"),
-                picture().running().stream().map(ModelCard::file).toList());
-        assertEquals("a", picture().overview("a").file());
+                clusterState().running().stream().map(ModelCard::file).toList());
+        assertEquals("a", clusterState().overview("a").file());
     }
 
     @Test
     void theCoordinatorThatTakesRequestsSpeaksForAModelAndItsContext() {
         pull("a", false);
         run(0, "a", Duty.STANDING_BY, facts(512, ""));
-        assertFalse(picture().model("a").accepting());
+        assertFalse(clusterState().model("a").accepting());
         assertEquals(
                 "Overview(a, false, the swarm is not ready; shoal status says why., null)",
-                Brief.of(picture().overview("a")));
+                Brief.of(clusterState().overview("a")));
         run(1, "a", Duty.SERVING, facts(100, ""));
         assertEquals(
                 new ModelCard("a", true, true, facts(100, "listed"), ModelPreset.NONE),
-                picture().model("a"));
-        assertEquals(cards.subList(1, 2), picture().speakers());
-        assertEquals(cards.subList(1, 2), picture().others().cards());
-        assertEquals(new SwarmPicture.Overview("a", true, "", id(1)), picture().health());
+                clusterState().model("a"));
+        assertEquals(cards.subList(1, 2), clusterState().speakers());
+        assertEquals(cards.subList(1, 2), clusterState().others().cards());
+        assertEquals(new SwarmPicture.Overview("a", true, "", id(1)), clusterState().health());
     }
 
     @Test
@@ -140,17 +140,17 @@ class SwarmPictureTest {
         pull("guest", false);
         assertEquals(
                 "no model is loaded. A request loads it, and so does shoal run.",
-                picture().overview("").trouble());
+                clusterState().overview("").trouble());
         load("guest", ModelState.Phase.LOADING, "guest is loading");
-        assertTrue(picture().health().ready());
+        assertTrue(clusterState().health().ready());
         load("kept", ModelState.Phase.WAITING, "kept waits");
-        assertFalse(picture().health().ready());
-        assertEquals("kept waits.", picture().overview("kept").trouble());
+        assertFalse(clusterState().health().ready());
+        assertEquals("kept waits.", clusterState().overview("kept").trouble());
         loads.clear();
         hasSteward = false;
         assertEquals(
                 "no coordinator of the swarm answers. Switch on the owner's machine, or another that can take over.",
-                picture().health().trouble());
+                clusterState().health().trouble());
     }
 
     @ParameterizedTest
@@ -164,10 +164,10 @@ class SwarmPictureTest {
     void onlyAModelWhoseTemplateKnowsToolsIsShownWithThem(
             String template, String capability, boolean chats, int shown) {
         run(0, "a", Duty.SERVING, facts(1, template, capability));
-        ModelCard card = picture().model("a");
+        ModelCard card = clusterState().model("a");
         assertEquals(chats, card.chats());
         assertEquals(shown, card.trainedFor().size());
         assertEquals(capability.equals("vision"), card.sees());
-        assertTrue(!card.isStarting() && picture().model("unread").isStarting());
+        assertTrue(!card.isStarting() && clusterState().model("unread").isStarting());
     }
 }

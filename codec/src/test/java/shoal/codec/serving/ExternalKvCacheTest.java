@@ -57,7 +57,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
         tokenMicros = 10_000;
         submit(1, 9000, 1);
         restored(0);
-        assertTrue(engine.readsLongPrompt());
+        assertTrue(engine.prefillsLongPrompt());
         backUntil("keep as cpu at [c, a]");
         assertEquals(400, engine.prompts().getFirst().read(), 128);
         feed(new EngineInput.Spares(List.of()));
@@ -79,7 +79,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
         submit(1, 300, 1);
         assertEquals("PurgePrefixes(); 1 Started; read 0-64; read 64-128", feed(new EngineInput.PurgePrefixes()));
         assertEquals("", restored(288));
-        assertFalse(engine.readsLongPrompt());
+        assertFalse(engine.prefillsLongPrompt());
         assertEquals("1 Token; 1 Finished LENGTH", backUntil("Finished"));
         assertEquals("release [1]; PurgePrefixes()", feed(new EngineInput.Damaged("a bit")));
         submit(2, 30, 1);

@@ -12,7 +12,7 @@ import shoal.codec.wire.Sampling;
  * @param drafter proposes tokens that are checked together; the result is the same without. Null for the model's own draft block,
  *     if it has one
  * @param contextShift whether to go on when the context is full: then the prompt's first token and the later half of the others are
- *     read anew as a shorter context
+ *     prefilled anew as a shorter context
  */
 public record GenerationRequest(
         int[] prompt,

@@ -144,7 +144,7 @@ public final class LocalGenerator implements AutoCloseable {
                 .collect(Collectors.joining("; "));
     }
 
-    /** Bounds the snapshots of each context. With fewer of them, drafts are shorter and more of a changed prompt is read again. */
+    /** Bounds the snapshots of each context. With fewer of them, drafts are shorter and more of a changed prompt is prefilled again. */
     public void limitSnapshots(long most) {
         mostSnapshots = Math.clamp(most, SnapshotPlan.RESERVED, SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED);
     }
@@ -480,7 +480,7 @@ public final class LocalGenerator implements AutoCloseable {
             return resumePoint(Math.clamp(prompt.length - 1, 0, same < 0 ? heldCount : same));
         }
 
-        /** Positions that have passed the stages, those that were read again included. */
+        /** Positions that have passed the stages, those that were prefilled again included. */
         long computedPositions() {
             return computed;
         }

@@ -153,7 +153,7 @@ public final class ModelDrafter implements Drafter {
                 : new Proposal(guess.id(), Proposal.Source.MODEL, Math.exp(guess.logprob()));
     }
 
-    /** How many tokens of this text it would not have to read again. */
+    /** How many tokens of this text it would not have to prefill again. */
     public int hasRead(int[] text) {
         return context.reusable(window(new TokenHistory(text), text.length));
     }

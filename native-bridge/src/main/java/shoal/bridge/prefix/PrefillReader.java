@@ -45,11 +45,11 @@ public final class PrefillReader implements AutoCloseable {
 
     /** What a token at the start of a prompt takes on these stages, with the waits for their other work. */
     public static long measure(List<SharedStage> stages) {
-        try (var reader = new PrefillReader(stages)) {
+        try (var prefiller = new PrefillReader(stages)) {
             int[] tokens = IntStream.range(0, MOST_MEASURED)
                     .map(i -> i % stages.getFirst().stage().config().vocabulary())
                     .toArray();
-            return nanosPerToken(end -> reader.readChunk(tokens, end - TIMED_TOKENS, end, null));
+            return nanosPerToken(end -> prefiller.prefillChunk(tokens, end - TIMED_TOKENS, end, null));
         }
     }
 
@@ -57,14 +57,14 @@ public final class PrefillReader implements AutoCloseable {
      * Measures prefill speed, in the same way on both machines. Batches are timed until they stop getting faster, since
      * the first ones wait for the disk and the JIT compiler.
      *
-     * @param readUpTo computes the next batch, which ends at this length
+     * @param prefillUpTo computes the next batch, which ends at this length
      */
-    public static long nanosPerToken(IntConsumer readUpTo) {
+    public static long nanosPerToken(IntConsumer prefillUpTo) {
         long best = Long.MAX_VALUE;
         boolean improves = true;
         for (int end = TIMED_TOKENS; improves && end <= MOST_MEASURED; end += TIMED_TOKENS) {
             long begun = System.nanoTime();
-            readUpTo.accept(end);
+            prefillUpTo.accept(end);
             long nanos = System.nanoTime() - begun;
             improves = nanos < 0.8 * best;
             best = Math.min(best, nanos);
@@ -76,7 +76,7 @@ public final class PrefillReader implements AutoCloseable {
     private record Outlet(CacheFormat type, Consumer<PrefillMessage.Block> blocks) {}
 
     /**
-     * @param blocks may block, or throw to end the reading; a block's bytes are valid during the call
+     * @param blocks may block, or throw to end the prefilling; a block's bytes are valid during the call
      * @throws IllegalArgumentException if the model's heads do not fit that type
      */
     public void read(int[] tokens, CacheType type, Consumer<PrefillMessage.Block> blocks) {
@@ -95,14 +95,14 @@ public final class PrefillReader implements AutoCloseable {
 
         for (int first = 0; first < tokens.length; first += PrefillMessage.CHUNK) {
             int end = Math.min(tokens.length, first + PrefillMessage.CHUNK);
-            readChunk(tokens, first, end, outlet);
+            prefillChunk(tokens, first, end, outlet);
         }
         for (int index = 0; index < stages.size(); index++) {
             sendSnapshot(index, tokens.length, outlet);
         }
     }
 
-    private void readChunk(int[] tokens, int first, int end, @Nullable Outlet outlet) {
+    private void prefillChunk(int[] tokens, int first, int end, @Nullable Outlet outlet) {
         try (Arena arena = Arena.ofShared()) {
             Batch.Input input = new Batch.Input.Tokens(Arrays.copyOfRange(tokens, first, end));
             for (int index = 0; index < stages.size(); index++) {

@@ -30,7 +30,7 @@ public interface StageSessions {
     }
 
     /**
-     * Whether it only reads prompts, so that it may compute within another stage's pages.
+     * Whether it only prefills prompts, so that it may compute within another stage's pages.
      *
      * @hidden
      */

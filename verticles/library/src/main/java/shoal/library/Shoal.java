@@ -367,7 +367,7 @@ public final class Shoal implements AutoCloseable {
         }
 
         /**
-         * Limits how long the swarm may send nothing. A swarm that reads a long prompt sends a sign of life every 10 seconds.
+         * Limits how long the swarm may send nothing. A swarm that prefills a long prompt sends a sign of life every 10 seconds.
          *
          * @param silence by default two minutes
          * @return these settings

@@ -62,9 +62,9 @@ public interface SchedulerLoad {
     @Nullable PipelineSpeed speed();
 
     /**
-     * The prompt for which all other requests may wait, while further machines read it; 0 if there is none.
+     * The prompt for which all other requests may wait, while further machines prefill it; 0 if there is none.
      *
-     * @param begun the one that those machines are reading, or 0
+     * @param begun the one that those machines are prefilling, or 0
      */
     long foremostPrompt(long begun);
 

@@ -24,7 +24,7 @@ public final class KvTransferPlanner {
     /** A shorter common beginning is written again, so that it does not keep an unrelated file alive. */
     public static final int LEAST_CONTINUED = 512;
 
-    /** A quicker prompt is read before a second pipeline has filled. */
+    /** A quicker prompt is prefilled before a second pipeline has filled. */
     private static final double LEAST_SHARED_NANOS = 1.5e9;
 
     /** A copy may take so many times the estimate for computing. It leaves the processors to others, and deep positions cost more than measured. */

@@ -86,7 +86,7 @@ public final class KvTransferScheduler implements KvMover {
         EngineEffect.Prefix prefix = wish.prefix();
         KvConnector.Wait wait = wish.awaited();
         PrefixMessage.Subject own = subject(prefix, wait.most(), prefix.scope());
-        // An inexact conversation goes on with any kernels, and inexact kernels go on with what CPUs have read.
+        // An inexact conversation goes on with any kernels, and inexact kernels go on with what CPUs have prefilled.
         List<String> orders = wish.mayBeForeign()
                 ? List.of(
                         Provenance.of(own.order()).exact()

@@ -23,7 +23,7 @@ final class KvCounts {
         LENT,
         MIRRORED_FROM_BACKUP,
         BACKUP_CONTINUES_DISK,
-        READ_TOGETHER
+        PREFILLED_TOGETHER
     }
 
     /** Of backups and loans. */

@@ -132,7 +132,7 @@ final class SimDisk {
         switch (effect) {
             case Pulls.Effect.Ask _ ->
                 machine.confirm(() -> pulling.accept(
-                        new Pulls.Input.Surveyed(run.run(), machine.picture().survey(stored.list))));
+                        new Pulls.Input.Surveyed(run.run(), machine.clusterState().survey(stored.list))));
             case Pulls.Effect.Acquire _ -> {
                 models.acquisitions++;
                 process.after(models.random.nextInt(4_000, 8_000), () -> finish(run));

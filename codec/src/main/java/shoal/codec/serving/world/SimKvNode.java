@@ -303,7 +303,7 @@ final class SimKvNode {
         seconds.replaceAll(own -> Math.max(own, all / host.hardware().link()));
         cluster.kv.sectionBytes += all;
         cluster.kv.seedBytes += stage.isSection ? all : 0;
-        cluster.reach(KvCounts.Event.READ_TOGETHER);
+        cluster.reach(KvCounts.Event.PREFILLED_TOGETHER);
         work(Collections.max(seconds), asker, () -> {
             if (stage.append(
                     wish.place().session(), wish.span().from(), taken.iterator().next(), stage.isSection)) {

@@ -22,7 +22,7 @@ import shoal.codec.residency.Loadable;
  *   <li>No coordinator is stopped while it has an answer. Away from faults, none is stopped while a request is on its way to it.
  *   <li>Away from faults, the small model is never evicted.
  *   <li>After their keep-alives, no coordinator and no layer is left on any machine.
- *   <li>After the faults every machine's picture is true, and all have one list. No pull is left, and no file of a removed model.
+ *   <li>After the faults every machine's cluster state is true, and all have one list. No pull is left, and no file of a removed model.
  *   <li>Away from faults, a model that two members pull at once is fetched once.
  *   <li>A request whose model has lost its file, or the only machine with that, ends within five seconds.
  * </ul>

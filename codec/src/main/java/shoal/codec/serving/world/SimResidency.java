@@ -154,7 +154,7 @@ final class SimResidency {
         }
     }
 
-    SwarmPicture picture() {
+    SwarmPicture clusterState() {
         driver.accept(new ResidencyInput.Disk(host.id, disk.report(), true));
         return state.picture(process.nowNanos());
     }
@@ -164,7 +164,7 @@ final class SimResidency {
         driver.accept(new ResidencyInput.Stirred(other.id));
     }
 
-    /** The machines that its picture knows to run a coordinator. */
+    /** The machines that its cluster state knows to run a coordinator. */
     Set<NodeId> coordinatorsOf(SimModel model) {
         return Set.copyOf(state.picture(process.nowNanos()).coordinatorsOf(model.file));
     }
@@ -200,7 +200,7 @@ final class SimResidency {
 
     private void dispatch(Asked asked, long sinceNanos, boolean confirmed) {
         var wish = new Routing.Wish(asked.file(), true, null, Set.of());
-        switch (Routing.route(picture(), wish, Duration.ofNanos(process.nowNanos() - sinceNanos))) {
+        switch (Routing.route(clusterState(), wish, Duration.ofNanos(process.nowNanos() - sinceNanos))) {
             case Routing.Route.Here() -> asked.routed().accept(host.id);
             case Routing.Route.There(NodeId there, boolean _) -> asked.routed().accept(there);
             case Routing.Route.Wait() -> process.after(250, () -> dispatch(asked, sinceNanos, false));
@@ -214,9 +214,9 @@ final class SimResidency {
         asked.routed().accept(null);
     }
 
-    /** Whether its picture has every machine as it is, and leads to the one coordinator that serves. */
+    /** Whether its cluster state has every machine as it is, and leads to the one coordinator that serves. */
     boolean seesTruly() {
-        SwarmPicture swarm = picture();
+        SwarmPicture swarm = clusterState();
         return host.cluster.hosts.stream()
                 .allMatch(other -> (swarm.presence(other.id) == SwarmPicture.Presence.ON)
                                 == other.process().runs()
@@ -331,7 +331,7 @@ final class SimResidency {
             case ResidencyEffect.AskSupply(String file) ->
                 process.after(0, () -> {
                     if (models.files.isFaulty(file)) {
-                        confirm(() -> driver.accept(new ResidencyInput.Supplied(file, models.files.supply(picture()))));
+                        confirm(() -> driver.accept(new ResidencyInput.Supplied(file, models.files.supply(clusterState()))));
                     } else {
                         driver.accept(new ResidencyInput.Supplied(file, Supply.AT_HAND));
                     }

@@ -97,9 +97,9 @@ class ClusterSimTest {
                 .forEach(unreached::add);
         unreached.removeAll(UNSEEN);
         unreached.removeAll(NOT_DRAWN);
-        // A toy's prompts are too short to be read together.
+        // A toy's prompts are too short to be prefilled together.
         assertTrue(LongStream.rangeClosed(1, 100)
-                .anyMatch(seed -> Cluster.runAtRealSize(seed).reached().contains(KvCounts.Event.READ_TOGETHER)));
+                .anyMatch(seed -> Cluster.runAtRealSize(seed).reached().contains(KvCounts.Event.PREFILLED_TOGETHER)));
         unreached.removeAll(FOR_OLDER_DRIVERS);
         unreached.removeIf(each -> each.toString().equals("DONE")); // Such a request has left the engine's table.
         for (long seed = 1; seed <= 300 && !unreached.isEmpty(); seed++) {

@@ -161,7 +161,7 @@ final class OfficeSimTest {
         assertTrue(answer.isOver(), office::toString);
         SimResidency last = office.cluster.models.machines.get(office.cluster.hosts.getLast());
         var shown = new ArrayList<CoordinatorCard>();
-        last.confirm(() -> shown.addAll(last.picture().speakers()));
+        last.confirm(() -> shown.addAll(last.clusterState().speakers()));
         office.runFor(4);
         assertEquals(
                 List.of(office.cluster.leader().id),

@@ -19,7 +19,7 @@ import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.serving.Coordinator;
 
-/** A model of 8 GB reads a coding agent's prompt on unequal machines, with the real coordinator. */
+/** A model of 8 GB prefills a coding agent's prompt on unequal machines, with the real coordinator. */
 class SharedPrefillSimTest {
 
     private static final int TOKENS = 30_000;

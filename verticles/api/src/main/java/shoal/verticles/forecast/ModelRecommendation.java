@@ -26,8 +26,8 @@ public record ModelRecommendation(
     /** A paragraph a minute. */
     private static final double TOLERABLE = 1.5;
 
-    /** On two cores, prompts are read 3.3 to 4.7 times as fast as answers are written. More cores and GPUs read faster still. */
-    private static final double READING_OVER_WRITING = 3.5;
+    /** On two cores, prompts are prefilled 3.3 to 4.7 times as fast as answers are written. More cores and GPUs prefill faster still. */
+    private static final double PREFILL_OVER_DECODE = 3.5;
 
     /** @param leastContext below which a model is of no use for the purpose */
     private record Purpose(String key, String title, int wantedContext, int leastContext) {}
@@ -92,7 +92,7 @@ public record ModelRecommendation(
                 + (context < 1024 ? String.valueOf(context) : context / 1024 + "k")
                 + (writing() == 0
                         ? ""
-                        : ", reads about " + Math.round(READING_OVER_WRITING * writing()) + " and writes "
+                        : ", reads about " + Math.round(PREFILL_OVER_DECODE * writing()) + " and writes "
                                 + forecast.speed());
     }
 
@@ -111,7 +111,7 @@ public record ModelRecommendation(
                 .put("name", name())
                 .put("good_for", model.goodFor())
                 .put("longest_context", context)
-                .put("prompt_tokens_per_second", Math.round(READING_OVER_WRITING * writing()))
+                .put("prompt_tokens_per_second", Math.round(PREFILL_OVER_DECODE * writing()))
                 .put("facts", facts())
                 .set("abler", abler == null ? null : abler.toJson());
     }

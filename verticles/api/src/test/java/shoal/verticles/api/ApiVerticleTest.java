@@ -86,7 +86,7 @@ final class ApiVerticleTest {
                         "test",
                         QuicEndpoint.PROTOCOL)));
         var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
-        FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
+        FixedClusterState.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started.complete(BusAddresses.generation(start.id()));
             return Future.succeededFuture(

@@ -86,7 +86,7 @@ final class NamesTest {
                                 QuicEndpoint.PROTOCOL))
                 .await();
         CommandBus bus = CommandBus.install(vertx);
-        FixedPicture.answer(
+        FixedClusterState.answer(
                 bus,
                 endpoint.nodeId(),
                 () -> state,

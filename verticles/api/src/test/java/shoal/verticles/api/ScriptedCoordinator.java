@@ -77,7 +77,7 @@ final class ScriptedCoordinator implements AutoCloseable {
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
         var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
-        FixedPicture.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
+        FixedClusterState.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, this::generate);
         bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new Local.InJournal(null)));
         bus.answerLocally(BusAddresses.TOKENIZE, wish -> {

@@ -17,7 +17,7 @@ final class AgentRun {
     /** Other users can read a command line, so the key goes by this variable. Under a vendor's name, agents would offer that vendor's models. */
     static final String KEY = "SHOAL_AGENT_KEY";
 
-    /** A CPU may read a long prompt for hours, and Shoal itself ends a request that makes no progress. */
+    /** A CPU may prefill a long prompt for hours, and Shoal itself ends a request that makes no progress. */
     static final long PATIENCE_MILLIS = Duration.ofHours(12).toMillis();
 
     static final boolean ON_MAC = System.getProperty("os.name").startsWith("Mac");

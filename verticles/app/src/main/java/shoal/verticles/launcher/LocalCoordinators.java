@@ -47,7 +47,7 @@ public final class LocalCoordinators {
                 new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(
-                                BusAddresses.PICTURE_NEWS,
+                                BusAddresses.CLUSTER_STATE_UPDATES,
                                 new ResidencyInput.Cards(
                                         process.peers().nodeId(),
                                         Stream.ofNullable(runner.card()).toList())));

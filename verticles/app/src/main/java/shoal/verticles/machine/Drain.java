@@ -52,7 +52,7 @@ final class Drain {
         vertx.cancelTimer(lease);
         isClosed |= order.last();
         wasGivenTime |= !order.last();
-        return bus.picture(false)
+        return bus.clusterState(false)
                 .compose(this::count)
                 .compose(answers -> {
                     hasMetAnswers |= answers > 0;

@@ -56,7 +56,7 @@ final class ForecastVerticle extends VerticleBase {
         bus.answerLocally(BusAddresses.FORECAST, this::forecast);
         bus.answerLocally(
                 BusAddresses.LONGEST_CONTEXT,
-                file -> bus.picture(false)
+                file -> bus.clusterState(false)
                         .compose(swarm -> longestContext(
                                 swarm, swarm.inventory().model(file).orElseThrow())));
         return Future.succeededFuture();

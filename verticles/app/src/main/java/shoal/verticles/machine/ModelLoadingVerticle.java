@@ -33,7 +33,7 @@ import shoal.verticles.launcher.LocalCoordinators;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 
-/** A machine's side of its picture: it tells what the roster and the list say, and starts and stops the coordinators. One event loop. */
+/** A machine's side of its cluster state: it tells what the roster and the list say, and starts and stops the coordinators. One event loop. */
 final class ModelLoadingVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ModelLoadingVerticle.class);
     private static final long GARBAGE_MILLIS = 60_000;
@@ -85,10 +85,10 @@ final class ModelLoadingVerticle extends VerticleBase {
     }
 
     private void feed(ResidencyInput input) {
-        bus.tell(BusAddresses.PICTURE_NEWS, input);
+        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, input);
     }
 
-    /** It runs on the thread of the change, so that no later request finds the picture without it. */
+    /** It runs on the thread of the change, so that no later request finds the cluster state without it. */
     private synchronized void look() {
         Inventory listed = book.inventory();
         if (!listed.equals(inventory)) {
@@ -188,7 +188,7 @@ final class ModelLoadingVerticle extends VerticleBase {
     }
 
     private void collectGarbage() {
-        bus.picture(false)
+        bus.clusterState(false)
                 .map(swarm -> swarm.loads().stream().allMatch(model -> model.running() == 0))
                 .onSuccess(isIdle -> inTurn(() -> garbage.collectIfMuch(isIdle)));
     }

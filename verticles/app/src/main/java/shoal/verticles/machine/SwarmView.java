@@ -108,7 +108,7 @@ public final class SwarmView {
     /** Returns the roster, which members are online, and what they have. Any thread may call it. */
     Future<Reply.Members> members() {
         Future<List<Reply.Copies>> copies = copies(false);
-        return picture(true)
+        return clusterState(true)
                 .compose(this::members)
                 .compose(roster -> copies.map(all -> new Reply.Members(roster, book.isAdministrator(), all)));
     }
@@ -134,7 +134,7 @@ public final class SwarmView {
     /** Adds what the coordinators report to the {@link #members}. Any thread may call it. */
     Future<Reply.Status> status() {
         Future<List<Reply.Copies>> copies = copies(true);
-        return picture(true)
+        return clusterState(true)
                 .compose(swarm -> members(swarm)
                         .compose(roster -> models(swarm).compose(models -> {
                             Future<List<Reply.Warning>> warned =
@@ -157,9 +157,9 @@ public final class SwarmView {
         return onLoop(() -> CoordinatorHttpClient.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorHttpClient.USUAL_BYTES));
     }
 
-    /** As {@link CommandBus#picture}, on any thread. */
-    public Future<SwarmPicture> picture(boolean confirmed) {
-        return onLoop(() -> bus.picture(confirmed));
+    /** As {@link CommandBus#clusterState}, on any thread. */
+    public Future<SwarmPicture> clusterState(boolean confirmed) {
+        return onLoop(() -> bus.clusterState(confirmed));
     }
 
     /** A coordinator says that a node opens its layers for as long as that looks for their source. */

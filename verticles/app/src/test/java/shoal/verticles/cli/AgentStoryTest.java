@@ -25,7 +25,7 @@ import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
-/** What a coding agent asks of two machines: long prompts that are read together and once, and room for them. */
+/** What a coding agent asks of two machines: long prompts that are prefilled together and once, and room for them. */
 final class AgentStoryTest {
     private Testbed testbed;
 
@@ -44,7 +44,7 @@ final class AgentStoryTest {
         testbed.close();
     }
 
-    /** A tiny model reads any prompt before a second machine could help. */
+    /** A tiny model prefills any prompt before a second machine could help. */
     private static String model(Computer desk, String like) {
         desk.command("make-model", "--like", like, "--type", "Q8_0", "--out", "m.gguf");
         return desk.home.resolve("m.gguf").toString();

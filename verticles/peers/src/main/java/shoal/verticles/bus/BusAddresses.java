@@ -263,10 +263,10 @@ public final class BusAddresses {
     /** The coordinator answers. */
     public static final Ask<Local.AskWork, Local.Work> WORK = Ask.ofCoordinator("local.work");
 
-    /** All that changes the picture of the swarm. */
-    public static final Topic<ResidencyInput> PICTURE_NEWS = new Topic<>("local.picture-news");
+    /** All that changes the cluster state. */
+    public static final Topic<ResidencyInput> CLUSTER_STATE_UPDATES = new Topic<>("local.picture-news");
 
-    /** What follows from the picture: for this machine's requests, its coordinators and its memory. */
+    /** What follows from the cluster state: for this machine's requests, its coordinators and its memory. */
     public static final Topic<ResidencyEffect> DECISIONS = new Topic<>("local.decisions");
 
     /** The coordinators of another machine, by their models' files. */
@@ -276,7 +276,7 @@ public final class BusAddresses {
     public static final Topic<Runner> OWN_RUNNER = new Topic<>("local.own-runner");
 
     /** It is answered at once, unless the question wants it confirmed: then within about three seconds. */
-    public static final Ask<ResidencyInput.Look, SwarmPicture> PICTURE = new Ask<>("local.picture");
+    public static final Ask<ResidencyInput.Look, SwarmPicture> CLUSTER_STATE = new Ask<>("local.picture");
 
     /** This machine has come to hold all the models that stay loaded, and hands them out. */
     public static final Topic<Boolean> MIRRORED = new Topic<>("local.mirrored");

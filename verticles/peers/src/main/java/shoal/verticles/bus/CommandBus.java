@@ -268,9 +268,9 @@ public final class CommandBus {
         }
     }
 
-    /** @param confirmed as in {@link BusAddresses#PICTURE} */
-    public Future<SwarmPicture> picture(boolean confirmed) {
-        return ask(BusAddresses.PICTURE, new ResidencyInput.Look(confirmed));
+    /** @param confirmed as in {@link BusAddresses#CLUSTER_STATE} */
+    public Future<SwarmPicture> clusterState(boolean confirmed) {
+        return ask(BusAddresses.CLUSTER_STATE, new ResidencyInput.Look(confirmed));
     }
 
     /** Gives this machine an order of its user. */

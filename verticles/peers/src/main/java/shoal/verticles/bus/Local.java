@@ -757,16 +757,16 @@ public sealed interface Local {
     /** What comes of a generation: pieces, then one of the others. */
     sealed interface GenerationNews extends Local {
         /**
-         * How far its prompt is read.
+         * How far its prompt is prefilled.
          *
          * @param text as {@link PromptProgress#text}; empty if there is nothing to tell a client yet
          * @param percent -1 if it is not known
          */
-        record Reading(String text, int percent, List<String> machines) implements GenerationNews {
+        record Prefilling(String text, int percent, List<String> machines) implements GenerationNews {
             /** The request has left the queue. */
-            public static final Reading BEGUN = new Reading("", -1, List.of());
+            public static final Prefilling BEGUN = new Prefilling("", -1, List.of());
 
-            public Reading(PromptProgress prompt) {
+            public Prefilling(PromptProgress prompt) {
                 this(prompt.text(), (int) (100L * prompt.read() / prompt.tokens()), prompt.machines());
             }
         }

@@ -45,7 +45,7 @@ record CoordinatorLookups(
         NodeDiscovery members,
         TensorParallelTrust groups,
         DraftThread drafts,
-        PrefillNodeFinder readers,
+        PrefillNodeFinder prefillNodes,
         QuicKvTransport caches,
         IntSupplier reach)
         implements Surroundings {
@@ -155,7 +155,7 @@ record CoordinatorLookups(
 
     @Override
     public LayerHolders holders(Pipeline answering) {
-        return readers.among(members.working(), answering);
+        return prefillNodes.among(members.working(), answering);
     }
 
     @Override

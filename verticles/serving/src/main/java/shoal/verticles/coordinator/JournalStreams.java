@@ -100,14 +100,14 @@ final class JournalStreams implements HeartbeatMonitor.Listener {
 
     /** A lookup waits long for a machine that has just died, so those of the last one are asked at once. */
     void look() {
-        bus.picture(false)
+        bus.clusterState(false)
                 .onComplete(swarm -> look(
                         swarm.succeeded() && swarm.result().machines().size() > ControlPlane.SMALL_SWARM
                                 ? swarm.result()
                                 : null));
     }
 
-    /** @param large the picture of a large swarm, whose members are all listed as coordinators although few run one */
+    /** @param large the cluster state of a large swarm, whose members are all listed as coordinators although few run one */
     private void look(@Nullable SwarmPicture large) {
         if (stopped) {
             return;

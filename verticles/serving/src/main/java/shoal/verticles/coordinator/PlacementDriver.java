@@ -151,7 +151,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                 members.update(node).onSuccess(_ -> described(node));
             }
         });
-        Future<?> counted = bus.picture(false)
+        Future<?> counted = bus.clusterState(false)
                 .onSuccess(swarm -> expectedNodes = (int) swarm.inventory().members().stream()
                         .filter(member -> member.right().includes(Right.COMPUTE))
                         .count());

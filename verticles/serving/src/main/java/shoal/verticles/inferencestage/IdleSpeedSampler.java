@@ -88,7 +88,7 @@ final class IdleSpeedSampler {
         }
     }
 
-    /** Whether an answer may need the computing thread at any moment. A stage's turn can be many seconds away while others read a prompt. */
+    /** Whether an answer may need the computing thread at any moment. A stage's turn can be many seconds away while others prefill a prompt. */
     boolean isNeededForAnswers() {
         return answersHere || answersAnywhere && hasAnswered && !host.isIdle();
     }

@@ -105,7 +105,7 @@ final class PipelineStage implements AutoCloseable {
         this(stage, tokenizer, logBytes, shelf, tokenNanos, false);
     }
 
-    /** A section only reads prompts, and nothing takes over from it. */
+    /** A section only prefills prompts, and nothing takes over from it. */
     static PipelineStage section(Stage stage) {
         return new PipelineStage(
                 stage,

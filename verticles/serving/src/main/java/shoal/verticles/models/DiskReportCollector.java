@@ -72,7 +72,7 @@ final class DiskReportCollector {
         heard = notes(book);
         remembered(book)
                 .forEach((machine, report) ->
-                        bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, false)));
+                        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, report, false)));
     }
 
     private static PersistentJsonList<Heard> notes(LocalSwarmRecords book) throws IOException {
@@ -136,7 +136,7 @@ final class DiskReportCollector {
     /** In a large swarm, the same among the controllers alone if they are enough: they usually have each model. */
     Survey surveyUntil(Predicate<Survey> isEnough) {
         if (isLarge()) {
-            SwarmPicture swarm = bus.await(bus.picture(false));
+            SwarmPicture swarm = bus.await(bus.clusterState(false));
             ControlPlane plane = ControlPlane.of(book.roster(), id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
             Survey all = survey(plane::includes);
             var asked = new Survey(
@@ -158,14 +158,14 @@ final class DiskReportCollector {
             bus.await(Future.<Void>future(
                     done -> context.runOnContext(_ -> call(whom).onComplete(_ -> done.complete()))));
         } while (!list.equals(book.models().list()));
-        return bus.await(bus.picture(false)).survey(list);
+        return bus.await(bus.clusterState(false)).survey(list);
     }
 
     private void tell(NodeId machine, DiskReport report) {
-        bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Disk(machine, report, true));
+        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, report, true));
     }
 
-    /** The picture says for whom it is worth waiting. */
+    /** The cluster state says for whom it is worth waiting. */
     private Future<?> call(Predicate<NodeId> whom) {
         var asked = new HashMap<NodeId, Future<?>>();
         for (NodeId id :
@@ -178,7 +178,7 @@ final class DiskReportCollector {
                                     .compose(peer -> exchange(peer, false))
                                     .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS));
         }
-        return bus.picture(true).compose(swarm -> {
+        return bus.clusterState(true).compose(swarm -> {
             asked.keySet().removeIf(id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
             return Future.join(List.copyOf(asked.values()));
         });

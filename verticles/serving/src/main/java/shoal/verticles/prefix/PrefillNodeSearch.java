@@ -23,7 +23,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Finds the node of this cluster that reads a model's prompts fastest. One event loop. */
+/** Finds the node of this cluster that prefills a model's prompts fastest. One event loop. */
 public final class PrefillNodeSearch {
     private static final int MOST_NODES = 32;
     private static final long TIMEOUT_MILLIS = 15_000;

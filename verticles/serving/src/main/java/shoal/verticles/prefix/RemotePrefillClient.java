@@ -28,9 +28,9 @@ import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.peer.PeerConnection;
 
-/** Has another machine read a prompt, if that is measured to be faster. Whatever goes wrong, the prompt is read here instead. */
+/** Has another machine prefill a prompt, if that is measured to be faster. Whatever goes wrong, the prompt is prefilled here instead. */
 public final class RemotePrefillClient implements PromptSource {
-    /** Fewer new tokens are read here without a question. The measurement alone takes about as many. */
+    /** Fewer new tokens are prefilled here without a question. The measurement alone takes about as many. */
     private static final int LEAST_TOKENS = PrefillReader.MOST_MEASURED + 1;
 
     /** The next turn of a chat does not repeat a prompt's last tokens, so a state that cannot be cut must end before them. */
@@ -50,7 +50,7 @@ public final class RemotePrefillClient implements PromptSource {
     /**
      * What became of one prompt.
      *
-     * @param tokens how many the other machine has read
+     * @param tokens how many the other machine has prefilled
      * @param nanos from sending the tokens until their state was here; 0 unless all of it came
      * @param exact whether their state is the one that this machine would have computed
      * @param words for the user
@@ -58,7 +58,7 @@ public final class RemotePrefillClient implements PromptSource {
     public record Outcome(int tokens, long nanos, boolean exact, String words) {}
 
     /**
-     * @param peer connects to the reader, or to any process of its swarm
+     * @param peer connects to the prefill node, or to any process of its swarm
      * @param stage has all layers
      * @param sent the type in which keys and values travel
      */
@@ -134,7 +134,7 @@ public final class RemotePrefillClient implements PromptSource {
             CacheFormat type = sent == CacheFormat.INT8 && !line.knowsInt8() ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(
                     line, offer, tokens.length, here, PrefillReceiver.bytes(own.shape(), type, tokens.length), until);
-            String reader = "node " + offer.reader().toShortHex();
+            String prefiller = "node " + offer.reader().toShortHex();
             if (!choice.isRemoteCheaper()) {
                 told.accept(new Outcome(
                         0,
@@ -144,7 +144,7 @@ public final class RemotePrefillClient implements PromptSource {
                                 Locale.ROOT,
                                 "The prompt is read here, in about %.1f s; %s would take %.1f s with the transfer.",
                                 choice.localNanos() / 1e9,
-                                reader,
+                                prefiller,
                                 choice.remoteNanos() / 1e9)));
                 return;
             }
@@ -170,7 +170,7 @@ public final class RemotePrefillClient implements PromptSource {
                             Locale.ROOT,
                             "%,d tokens were read by %s in %.1f s, against about %.1f s here.%s",
                             tokens.length,
-                            reader,
+                            prefiller,
                             nanos / 1e9,
                             choice.localNanos() / 1e9,
                             exact ? "" : " Its kernels or a cache type differ, so the answer may differ too.")));

@@ -33,7 +33,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Reads prompts for other machines, one at a time, where the profile allows it. Otherwise it passes them on to a node that does. */
+/** Prefills prompts for other machines, one at a time, where the profile allows it. Otherwise it passes them on to a node that does. */
 public final class RemotePrefillVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(RemotePrefillVerticle.class);
 
@@ -56,7 +56,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
     private final Map<Hash256, Future<Long>> speeds = new HashMap<>();
     private WorkerExecutor worker;
     private int streams;
-    private boolean reading;
+    private boolean prefilling;
 
     /** @param order of this process's kernels; null if it computes nothing */
     @SuppressWarnings("NullAway.Init") // The worker is made when the verticle starts.
@@ -141,7 +141,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
                     probes++;
                     stream.send(new PrefillMessage.Probe(probe.bytes()).toFrame());
                 }
-                case PrefillMessage.Read read when model != null -> read(read, model);
+                case PrefillMessage.Read request when model != null -> startPrefill(request, model);
                 default -> stream.reset();
             }
         }
@@ -153,8 +153,8 @@ public final class RemotePrefillVerticle extends VerticleBase {
         }
 
         private Future<Void> offer(Hash256 model) {
-            if (order == null || !profile.prefill().serve() || reading) {
-                return Future.failedFuture(reading ? "it reads another prompt" : "it reads no prompts for others");
+            if (order == null || !profile.prefill().serve() || prefilling) {
+                return Future.failedFuture(prefilling ? "it reads another prompt" : "it reads no prompts for others");
             }
             String own = order;
             return bus.ask(BusAddresses.WHOLE_MODEL, new Local.AskWholeModel(model, false))
@@ -178,7 +178,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
                     return Future.succeededFuture();
                 }
                 onward = node;
-                vertx.cancelTimer(idleTimer); // The reader has its own.
+                vertx.cancelTimer(idleTimer); // The prefill node has its own.
                 node.onEnd(node::end)
                         .onClose(stream::end)
                         .onDrain(stream::resume)
@@ -195,21 +195,21 @@ public final class RemotePrefillVerticle extends VerticleBase {
             }
         }
 
-        private void read(PrefillMessage.Read read, Hash256 model) {
+        private void startPrefill(PrefillMessage.Read request, Hash256 model) {
             offered = null;
-            if (reading) {
+            if (prefilling) {
                 stream.refuse(ErrorCode.BUSY, "it reads another prompt");
                 return;
             }
-            reading = true;
+            prefilling = true;
             vertx.cancelTimer(idleTimer);
             long begun = System.nanoTime();
             bus.ask(
                             BusAddresses.WHOLE_MODEL,
-                            new Local.AskWholeModel(model, read.cache().equals(CacheFormat.INT8.label())))
-                    .compose(whole -> worker.executeBlocking(() -> compute(read, whole), false))
+                            new Local.AskWholeModel(model, request.cache().equals(CacheFormat.INT8.label())))
+                    .compose(whole -> worker.executeBlocking(() -> compute(request, whole), false))
                     .onComplete(_ -> {
-                        reading = false;
+                        prefilling = false;
                         idleTimer = vertx.setTimer(TIMEOUT.toMillis(), _ -> stream.reset());
                     })
                     .onFailure(this::refuse)
@@ -223,13 +223,13 @@ public final class RemotePrefillVerticle extends VerticleBase {
                     });
         }
 
-        private int compute(PrefillMessage.Read read, WholeModel model) {
-            int[] tokens = read.tokens().stream().mapToInt(Integer::intValue).toArray();
+        private int compute(PrefillMessage.Read request, WholeModel model) {
+            int[] tokens = request.tokens().stream().mapToInt(Integer::intValue).toArray();
             Bounds.requireRange("the number of tokens", tokens.length, 1, model.mostTokens());
             int vocabulary = model.stages().getFirst().stage().config().vocabulary();
             Arrays.stream(tokens).forEach(token -> Bounds.requireRange("a token id", token, 0, vocabulary - 1));
-            try (var reader = new PrefillReader(model.stages())) {
-                reader.read(tokens, CacheFormat.of(read.cache()), this::send);
+            try (var prefiller = new PrefillReader(model.stages())) {
+                prefiller.read(tokens, CacheFormat.of(request.cache()), this::send);
             }
             return tokens.length;
         }

@@ -31,7 +31,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Drives the process's {@link Residency}: it carries the reports, and tells the picture to all who ask. One event loop. */
+/** Drives the process's {@link Residency}: it carries the reports, and tells the cluster state to all who ask. One event loop. */
 public final class ClusterStateVerticle extends VerticleBase {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 
@@ -48,19 +48,19 @@ public final class ClusterStateVerticle extends VerticleBase {
         this.peers = peers;
         this.bus = bus;
         residency = new Residency(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
-        polled = new CoordinatorPoller(peers, bus, profile, this::picture, this::feed);
+        polled = new CoordinatorPoller(peers, bus, profile, this::clusterState, this::feed);
     }
 
     @Override
     public Future<?> start() {
         driver = new StateMachineDriver<>(vertx, residency, new ResidencyInput.Tick(), this::carryOut);
-        bus.listen(BusAddresses.PICTURE_NEWS, this::feed);
+        bus.listen(BusAddresses.CLUSTER_STATE_UPDATES, this::feed);
         bus.listen(BusAddresses.MEMORY_OFFERED, bytes -> {
             residency.offer(bytes);
             feed(new ResidencyInput.Tick());
         });
         bus.answerLocally(
-                BusAddresses.PICTURE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::picture)));
+                BusAddresses.CLUSTER_STATE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::clusterState)));
         peers.onStream(
                 StreamKind.MEMBERS,
                 Frame.Residency.class::isInstance,
@@ -76,7 +76,7 @@ public final class ClusterStateVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    private SwarmPicture picture() {
+    private SwarmPicture clusterState() {
         return residency.picture(StateMachineDriver.nowNanos());
     }
 

@@ -49,7 +49,7 @@ final class CoordinatorPoller {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
-    private final Supplier<SwarmPicture> picture;
+    private final Supplier<SwarmPicture> clusterState;
     private final Consumer<ResidencyInput> listener;
     private final Map<NodeId, List<CoordinatorCard>> told = new HashMap<>();
 
@@ -69,12 +69,12 @@ final class CoordinatorPoller {
             PeerNetwork peers,
             CommandBus bus,
             Profile profile,
-            Supplier<SwarmPicture> picture,
+            Supplier<SwarmPicture> clusterState,
             Consumer<ResidencyInput> listener) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
-        this.picture = picture;
+        this.clusterState = clusterState;
         this.listener = listener;
     }
 
@@ -88,7 +88,7 @@ final class CoordinatorPoller {
         if (told.containsKey(peer.id())
                 || isCoordinator(peer)
                         && !peer.has(Feature.CARDS)
-                        && picture.get().inventory().hasRoster()) {
+                        && clusterState.get().inventory().hasRoster()) {
             poll();
         }
     }
@@ -134,7 +134,7 @@ final class CoordinatorPoller {
 
     /** A member that is listed in the DHT is connected anyway, and polled only if its hello calls for that. */
     private Future<Set<NodeId>> coordinators() {
-        SwarmPicture swarm = picture.get();
+        SwarmPicture swarm = clusterState.get();
         if (lookup.isComplete() && !swarm.hasSteward()) {
             lookup = CoordinatorDiscovery.listed(bus, profile.cluster().name(), peers.nodeId())
                     .onSuccess(found -> {

@@ -56,7 +56,7 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
 
-/** Real layers of random models are saved, cut, sent and loaded, and must go on to the last bit as if they had read the prompt. */
+/** Real layers of random models are saved, cut, sent and loaded, and must go on to the last bit as if they had prefilled the prompt. */
 class PrefixStoreTest {
     private static final StateKind KIND = new StateKind(Hash256.ZERO, "test", "f16");
     private static final int[] PROMPT = new Random(1).ints(75, 3, 200).toArray();

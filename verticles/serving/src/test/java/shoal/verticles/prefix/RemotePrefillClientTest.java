@@ -46,7 +46,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.quic.QuicEndpoint;
 
-/** A reader that computes for real and then misbehaves. The answer must always be the one of reading alone. */
+/** A prefill node that computes for real and then misbehaves. The answer must always be the one of prefilling alone. */
 @Timeout(120)
 class RemotePrefillClientTest {
     private static final StateKind KIND = new StateKind(Hash256.ZERO, "test", "f16");

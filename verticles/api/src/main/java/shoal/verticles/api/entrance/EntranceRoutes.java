@@ -100,7 +100,7 @@ record EntranceRoutes(
                 .map(host -> (http.isSSL() ? "https://" : "http://") + host);
         Future<Predicate<NodeId>> living = now.others().isEmpty()
                 ? Future.succeededFuture(_ -> true)
-                : bus.picture(false).map(swarm -> id -> swarm.presence(id) != SwarmPicture.Presence.OFF);
+                : bus.clusterState(false).map(swarm -> id -> swarm.presence(id) != SwarmPicture.Presence.OFF);
         living.onFailure(request::fail).onSuccess(isOn -> {
             ObjectNode json = JsonResponses.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);

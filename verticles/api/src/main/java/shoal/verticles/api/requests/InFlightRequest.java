@@ -23,8 +23,8 @@ public final class InFlightRequest {
 
     @Nullable NodeId coordinator;
 
-    /** Null unless a prompt is being read, which also happens after a failover. */
-    Local.GenerationNews.@Nullable Reading reading;
+    /** Null unless a prompt is being prefilled, which also happens after a failover. */
+    Local.GenerationNews.@Nullable Prefilling prefill;
 
     int tokens;
     int textsToEmbed;
@@ -108,7 +108,7 @@ public final class InFlightRequest {
 
         public void sentTo(NodeId machine) {
             coordinator = machine;
-            reading = null;
+            prefill = null;
             lacksMachines = false;
         }
 
@@ -116,9 +116,9 @@ public final class InFlightRequest {
             switch (news) {
                 case Local.GenerationNews.Piece _ -> {
                     tokens++;
-                    reading = null;
+                    prefill = null;
                 }
-                case Local.GenerationNews.Reading progress -> reading = progress;
+                case Local.GenerationNews.Prefilling progress -> prefill = progress;
                 case Local.Waiting waiting -> lacksMachines = !waiting.reason().isEmpty();
                 default -> {}
             }
@@ -138,8 +138,8 @@ public final class InFlightRequest {
 
     /** What is being computed for a generation; null while it waits. */
     @Nullable String work() {
-        if (reading != null) {
-            return "reading a prompt" + (reading.percent() < 0 ? "" : ", " + reading.percent() + " %");
+        if (prefill != null) {
+            return "reading a prompt" + (prefill.percent() < 0 ? "" : ", " + prefill.percent() + " %");
         }
         return tokens == 0 ? null : "writing, " + counted(tokens, "token");
     }

@@ -67,7 +67,7 @@ record RequestAdminHandler(Vertx vertx, CommandBus bus, LocalSwarmRecords book, 
     }
 
     private Future<RequestListBuilder> rows() {
-        return bus.picture(false)
+        return bus.clusterState(false)
                 .map(swarm -> new RequestListBuilder(swarm, book.people().all()));
     }
 }

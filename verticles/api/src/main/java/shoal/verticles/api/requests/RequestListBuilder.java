@@ -51,7 +51,7 @@ final class RequestListBuilder {
                 Duration.ofNanos(nowNanos - request.begunNanos).toSeconds(),
                 work != null,
                 work != null ? work : awaited(request),
-                work == null || request.reading == null ? "" : Bounds.abridge(request.reading.text(), MAX_TEXT),
+                work == null || request.prefill == null ? "" : Bounds.abridge(request.prefill.text(), MAX_TEXT),
                 request.tokens,
                 work == null
                         ? List.of()
@@ -99,10 +99,10 @@ final class RequestListBuilder {
                 : "waiting for the model";
     }
 
-    /** Spares may help to read a prompt, and a request moves between the model's pipelines. */
+    /** Spares may help to prefill a prompt, and a request moves between the model's pipelines. */
     private List<String> computing(InFlightRequest request) {
-        if (request.reading != null && !request.reading.machines().isEmpty()) {
-            return request.reading.machines();
+        if (request.prefill != null && !request.prefill.machines().isEmpty()) {
+            return request.prefill.machines();
         }
         return loads.get(request.file) instanceof ModelState load
                 ? load.nodes().stream().map(machines::of).toList()

@@ -32,7 +32,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 import shoal.verticles.hub.ModelCatalogue;
 
-/** The picture of the swarm, as the HTTP routes read it. One event loop. */
+/** The cluster state, as the HTTP routes read it. One event loop. */
 public final class ClusterStateView {
     private static final Duration DESCRIBING = Duration.ofSeconds(2);
 
@@ -50,11 +50,11 @@ public final class ClusterStateView {
         this.bus = bus;
         this.door = door;
         this.hasRoster = hasRoster;
-        unconfirmed = new SingleFlight<>(() -> bus.picture(false));
+        unconfirmed = new SingleFlight<>(() -> bus.clusterState(false));
     }
 
     public Future<SwarmPicture> whole(boolean confirmed) {
-        return (confirmed ? bus.picture(true) : unconfirmed.ask()).onSuccess(swarm -> inventory = swarm.inventory());
+        return (confirmed ? bus.clusterState(true) : unconfirmed.ask()).onSuccess(swarm -> inventory = swarm.inventory());
     }
 
     /** For the models' requests and keep-alives, which a member of a large swarm learns only by asking its controllers. */
@@ -62,7 +62,7 @@ public final class ClusterStateView {
         return isLarge() ? whole(true) : Future.succeededFuture(swarm);
     }
 
-    /** By the picture that was read last. */
+    /** By the cluster state that was read last. */
     boolean isLarge() {
         return inventory.members().size() > ControlPlane.SMALL_SWARM;
     }
@@ -91,7 +91,7 @@ public final class ClusterStateView {
                         : of(request, true));
     }
 
-    /** As {@link Routing#find}. Only a confirmed picture says that there is no such model. */
+    /** As {@link Routing#find}. Only a confirmed cluster state says that there is no such model. */
     public Future<ModelCard> find(RoutingContext request, String name, Predicate<String> meansDefault) {
         return find(isForwarded(request), name, meansDefault);
     }
@@ -160,7 +160,7 @@ public final class ClusterStateView {
         return inventory.isPrivate() && CoordinatorProxyServer.asksOnly(request.request());
     }
 
-    /** By the picture that was read last. */
+    /** By the cluster state that was read last. */
     public Optional<SwarmModel> stored(String file) {
         return inventory.model(file);
     }

@@ -82,7 +82,7 @@ public final class CoordinatorProxyClient {
         return clusterView.whole(false).map(swarm -> swarm.coordinatorsOf(model.file()));
     }
 
-    /** A running answer cannot wait for the picture, so it asks a coordinator what that does. All who ask meanwhile share the question. */
+    /** A running answer cannot wait for the cluster state, so it asks a coordinator what that does. All who ask meanwhile share the question. */
     Future<Frame.OnDuty> duty(NodeId coordinator, ModelCard model) {
         var key = new Asked(coordinator, model.file());
         Future<Frame.OnDuty> asked = duties.get(key);

@@ -271,9 +271,9 @@ public final class CoordinatorProxyServer {
             if (listed != null) {
                 listed.hear(news);
             }
-            if (!(news instanceof Local.GenerationNews.Reading reading)
+            if (!(news instanceof Local.GenerationNews.Prefilling prefill)
                     || stream.peer().has(Feature.READING)
-                            && (listed == null || !reading.text().isEmpty())) {
+                            && (listed == null || !prefill.text().isEmpty())) {
                 stream.send(ProxyMessageCodec.write(news));
             }
             if (LocalJobSubmitter.isLast(news)) {

@@ -21,7 +21,7 @@ import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
 public final class JobFailoverDriver {
-    /** A coordinator takes seconds to start, so the picture need not be read at each question. */
+    /** A coordinator takes seconds to start, so the cluster state need not be read at each question. */
     private static final long DISCOVERY_PAUSE_NANOS = 1_000_000_000;
 
     /** A pause that is shorter needs no explanation, and a longer one needs none more often. */
@@ -219,10 +219,10 @@ public final class JobFailoverDriver {
                 client.accept(first);
             }
             case Local.GenerationAccepted _ -> {}
-            case Local.GenerationNews.Reading reading when reading.text().isEmpty() -> {}
-            case Local.GenerationNews.Reading reading -> {
+            case Local.GenerationNews.Prefilling prefill when prefill.text().isEmpty() -> {}
+            case Local.GenerationNews.Prefilling prefill -> {
                 spokeNanos = System.nanoTime();
-                awaited.accept(reading.text());
+                awaited.accept(prefill.text());
             }
             case Local.GenerationNews.Piece piece ->
                 driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));

@@ -286,7 +286,7 @@ public final class ModelRouter {
             return clusterView.of(request.isForwarded(), confirmed).compose(swarm -> follow(swarm, wish, confirmed));
         }
 
-        /** Only a confirmed picture refuses. The machine that has handed a request on does the waiting. */
+        /** Only a confirmed cluster state refuses. The machine that has handed a request on does the waiting. */
         private Future<Boolean> follow(SwarmPicture swarm, Routing.Wish wish, boolean confirmed) {
             if (request.isOver()) {
                 return Future.succeededFuture(true); // It was cancelled while it waited.

@@ -85,7 +85,7 @@ public final class OnDemandModelLoader {
                 ++requests, model.file(), keepMillis(request, body, isKept), Affinity.Conversation.NONE);
         var waiter = new Waiter(model.file(), spell);
         if (request.admission instanceof Long earlier) {
-            bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Release(earlier));
+            bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(earlier));
         }
         request.admission = wish.request();
         if (request.isOver()) {
@@ -97,9 +97,9 @@ public final class OnDemandModelLoader {
         request.onEnd(_ -> {
             silence.stop();
             waiting.remove(wish.request());
-            bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Release(wish.request()));
+            bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(wish.request()));
         });
-        bus.tell(BusAddresses.PICTURE_NEWS, wish);
+        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, wish);
         return waiter.admitted.future().andThen(_ -> {
             silence.stop();
             tellWhy(request, waiter.why);
@@ -174,12 +174,12 @@ public final class OnDemandModelLoader {
 
     /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
     public Future<?> unload(ModelCard model) {
-        bus.tell(BusAddresses.PICTURE_NEWS, new ResidencyInput.Unload(model.file()));
+        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Unload(model.file()));
         return awaitUnloaded(model.file(), MOST_POLLS);
     }
 
     private Future<?> awaitUnloaded(String file, int polls) {
-        return bus.picture(false)
+        return bus.clusterState(false)
                 .compose(swarm -> polls > 0
                                 && swarm.loads().stream()
                                         .anyMatch(state -> state.file().equals(file)

@@ -63,7 +63,7 @@ final class ProxyMessageCodec {
         ENDED,
         BROKEN,
         EMBEDDED,
-        READING,
+        PREFILLING,
         DISCARD
     }
 
@@ -127,8 +127,8 @@ final class ProxyMessageCodec {
             case Local.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
             case Local.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
-            case Local.GenerationNews.Reading(String text, int percent, List<String> machines) -> {
-                begin(Kind.READING).putText(text).putVarint(percent + 1);
+            case Local.GenerationNews.Prefilling(String text, int percent, List<String> machines) -> {
+                begin(Kind.PREFILLING).putText(text).putVarint(percent + 1);
                 putList(machines, out::putText);
             }
             case Local.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
@@ -323,8 +323,8 @@ final class ProxyMessageCodec {
                                     .toList());
                 case TOO_LONG -> new Local.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new Local.BadRequest(text());
-                case READING ->
-                    new Local.GenerationNews.Reading(
+                case PREFILLING ->
+                    new Local.GenerationNews.Prefilling(
                             text(),
                             in.remaining() == 0 ? -1 : number(101) - 1,
                             in.remaining() == 0 ? List.of() : list(this::shortText));

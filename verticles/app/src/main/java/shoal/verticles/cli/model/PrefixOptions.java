@@ -63,7 +63,7 @@ final class PrefixOptions {
         return prefillAt != null;
     }
 
-    /** A prompt that the own swarm reads gives the same bits only with that swarm's KV cache. */
+    /** A prompt that the own swarm prefills gives the same bits only with that swarm's KV cache. */
     boolean allowsInt8(FoundModel model) {
         return prefillAt == null
                 || !prefillAt.strip().equalsIgnoreCase(OWN_SWARM)

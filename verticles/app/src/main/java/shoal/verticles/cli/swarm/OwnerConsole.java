@@ -183,7 +183,7 @@ final class OwnerConsole implements AutoCloseable {
         int ready = 0;
         boolean waitsForNodes = false;
         Set<String> kept = kept();
-        for (JsonNode model : view.await(view.picture(false).compose(view::models))) {
+        for (JsonNode model : view.await(view.clusterState(false).compose(view::models))) {
             String name = model.path("model").asString("");
             if (!name.isEmpty() && !kept.contains(name)) {
                 continue;
@@ -212,7 +212,7 @@ final class OwnerConsole implements AutoCloseable {
 
     /** The models that {@code up} has named, as far as they are meant to be in memory now. The others come and go in silence. */
     private Set<String> kept() {
-        Set<String> loaded = view.await(view.picture(false)).loads().stream()
+        Set<String> loaded = view.await(view.clusterState(false)).loads().stream()
                 .map(ModelState::file)
                 .collect(Collectors.toSet());
         return book.models().all().stream()

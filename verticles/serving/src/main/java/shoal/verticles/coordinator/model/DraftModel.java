@@ -40,7 +40,7 @@ public final class DraftModel implements AutoCloseable {
     /** By session, the one used longest ago first. */
     private final LinkedHashMap<Long, Context> drafters = new LinkedHashMap<>();
 
-    /** What it has read makes drafts come sooner, so it serves one scope. */
+    /** What it has prefilled makes drafts come sooner, so it serves one scope. */
     private record Context(String scope, ModelDrafter drafter) {}
 
     private DraftModel(
@@ -111,7 +111,7 @@ public final class DraftModel implements AutoCloseable {
         Context context = drafters.remove(wish.session());
         if (context == null) {
             int[] text = wish.tokens().stream().mapToInt(Integer::intValue).toArray();
-            // A conversation's next turn takes over the context that has read most of it.
+            // A conversation's next turn takes over the context that has prefilled most of it.
             context = drafters.entrySet().stream()
                     .filter(each -> !question.running().contains(each.getKey())
                             && each.getValue().scope().equals(question.scope()))

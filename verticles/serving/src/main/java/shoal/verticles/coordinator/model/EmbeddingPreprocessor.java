@@ -26,7 +26,7 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
         return pooling == null ? null : new EmbeddingPreprocessor(pooling, new EmbeddingEncoder(header, tokenizer));
     }
 
-    /** The most tokens of one text. A text that is read in one piece must fit one frame between stages. */
+    /** The most tokens of one text. A text that is prefilled in one piece must fit one frame between stages. */
     int limit(ModelConfig config) {
         int limit = pooling.truncateAt() == 0
                 ? config.contextLength()

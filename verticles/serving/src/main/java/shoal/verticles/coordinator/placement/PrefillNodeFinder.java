@@ -20,7 +20,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.model.ServedModel;
 
-/** Finds the nodes that could read a model's prompts, in their reports. One event loop. */
+/** Finds the nodes that could prefill a model's prompts, in their reports. One event loop. */
 public final class PrefillNodeFinder {
     private final ServedModel model;
     private final Profile profile;
@@ -42,7 +42,7 @@ public final class PrefillNodeFinder {
                 .collect(Collectors.toSet());
     }
 
-    /** A machine on battery or in use reads only where it is a stage anyway. */
+    /** A machine on battery or in use prefills only where it is a stage anyway. */
     public LayerHolders among(Collection<Result.Capabilities> nodes, Pipeline answering) {
         Map<NodeId, LikeSpeeds.Settled> speeds = PlacementService.speeds(model, nodes);
         var holders = new ArrayList<LayerHolders.Holder>();

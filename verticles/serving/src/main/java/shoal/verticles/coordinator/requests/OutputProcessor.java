@@ -108,11 +108,11 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     public void accept(RequestEvent event) {
         switch (event) {
             case RequestEvent.Accepted(Pipeline through) -> accepted.complete(through);
-            case RequestEvent.Started() -> client.accept(Local.GenerationNews.Reading.BEGUN);
-            case RequestEvent.PromptRead read -> {
-                cachedTokens = read.cached();
-                if (!read.scores().isEmpty()) {
-                    client.accept(new Local.GenerationNews.PromptScored(read.scores().stream()
+            case RequestEvent.Started() -> client.accept(Local.GenerationNews.Prefilling.BEGUN);
+            case RequestEvent.PromptRead prefilled -> {
+                cachedTokens = prefilled.cached();
+                if (!prefilled.scores().isEmpty()) {
+                    client.accept(new Local.GenerationNews.PromptScored(prefilled.scores().stream()
                             .map(score -> logprobs(score.token(), score.logProbability(), score.top()))
                             .toList()));
                 }

@@ -118,7 +118,7 @@ public record PlainPromptHandler(
                                         end.reason().name().toLowerCase(Locale.ROOT)));
                             case Local.GenerationNews.Broken(ErrorCode code, String message) ->
                                 whole.tryFail(new CommandException(code, message));
-                            case Local.GenerationNews.PromptScored _, Local.GenerationNews.Reading _ -> {}
+                            case Local.GenerationNews.PromptScored _, Local.GenerationNews.Prefilling _ -> {}
                         }
                     });
                     engine.submit(
@@ -249,7 +249,7 @@ public record PlainPromptHandler(
                             end.exact() || !stream.peer().protocol().allowsLaterFields()));
                 }
                 case Local.GenerationNews.Broken(ErrorCode code, String message) -> stream.refuse(code, message);
-                case Local.GenerationNews.PromptScored _, Local.GenerationNews.Reading _ -> {}
+                case Local.GenerationNews.PromptScored _, Local.GenerationNews.Prefilling _ -> {}
             }
         }
     }

@@ -27,8 +27,8 @@ final class RequestLogLine {
             through = accepted.through();
         } else if (event instanceof RequestEvent.Resumed resumed) {
             through = resumed.through();
-        } else if (event instanceof RequestEvent.PromptRead read) {
-            cached = read.cached();
+        } else if (event instanceof RequestEvent.PromptRead prefilled) {
+            cached = prefilled.cached();
         } else if (event instanceof RequestEvent.Token && tokens++ == 0) {
             firstNanos = System.nanoTime();
         }
@@ -36,7 +36,7 @@ final class RequestLogLine {
 
     String text(RequestEvent.End end) {
         long now = System.nanoTime();
-        long read = tokens == 0 ? now : firstNanos;
+        long prefilled = tokens == 0 ? now : firstNanos;
         String outcome = switch (end) {
             case RequestEvent.Finished finished -> finished.reason().name();
             case RequestEvent.Failed failed when failed.code() == ErrorCode.NOT_ALLOWED -> "cancelled";
@@ -51,9 +51,9 @@ final class RequestLogLine {
 
                 // The scheduler tells what was cached only with the first token.
                 tokens > 0 || end instanceof RequestEvent.Finished ? " (" + cached + " cached)" : "",
-                (read - begunNanos) / 1e9,
+                (prefilled - begunNanos) / 1e9,
                 tokens,
-                (now - read) / 1e9,
+                (now - prefilled) / 1e9,
                 outcome.toLowerCase(Locale.ROOT),
                 request.user().isEmpty() ? "" : "; from " + Users.who(request.user()),
                 through == null

@@ -46,7 +46,7 @@ import shoal.verticles.environment.LogSettings;
 public final class RequestPreprocessor {
     private static final Logger LOG = LoggerFactory.getLogger(LogSettings.REQUESTS);
 
-    /** A prompt that is read sooner needs no word. */
+    /** A prompt that is prefilled sooner needs no word. */
     private static final long WORD_MILLIS = 1500;
 
     private final Vertx vertx;
@@ -286,7 +286,7 @@ public final class RequestPreprocessor {
             for (PromptProgress prompt : leading.prompts()) {
                 if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
                         && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
-                    bus.tell(BusAddresses.generation(job), new Local.GenerationNews.Reading(prompt));
+                    bus.tell(BusAddresses.generation(job), new Local.GenerationNews.Prefilling(prompt));
                 }
             }
         }

@@ -17,7 +17,7 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
 
     private static final int STEPS = 4;
 
-    /** A shorter conversation is read again in a moment, and has no turn to spare. */
+    /** A shorter conversation is prefilled again in a moment, and has no turn to spare. */
     private static final int LEAST_CACHED = 1024;
 
     /**

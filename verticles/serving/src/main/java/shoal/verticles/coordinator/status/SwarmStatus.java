@@ -75,7 +75,7 @@ public final class SwarmStatus {
 
     /** Asks every machine that is known to be on; takes two seconds at most. */
     Future<List<Local.NodeState>> machines() {
-        return bus.picture(false)
+        return bus.clusterState(false)
                 .compose(swarm -> swarm.hasSteward() ? Future.succeededFuture(present(swarm)) : lookUp())
                 .compose(others -> {
                     var ids = new TreeSet<>(members.ids());

@@ -40,7 +40,7 @@ public interface TabGenerator {
      */
     Future<Boolean> generate(Request request, Consumer<Token> heard, Future<Void> withdrawn);
 
-    /** A new prefill stream to a node that reads this model's prompts. It fails with words for the tab. */
+    /** A new prefill stream to a node that prefills this model's prompts. It fails with words for the tab. */
     default Future<FrameStream> reader(Hash256 model) {
         return Future.failedFuture("it reads no prompts for tabs");
     }

@@ -15,9 +15,9 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.Local;
 
-/** The picture of a role whose coordinator is as a test says. Its swarm is private. */
-final class FixedPicture {
-    private FixedPicture() {}
+/** The cluster state of a role whose coordinator is as a test says. Its swarm is private. */
+final class FixedClusterState {
+    private FixedClusterState() {}
 
     static void answer(CommandBus bus, NodeId self, Local.SwarmState state) {
         answer(bus, self, () -> state, List::of);
@@ -26,7 +26,7 @@ final class FixedPicture {
     static void answer(
             CommandBus bus, NodeId self, Supplier<Local.SwarmState> states, Supplier<List<SwarmModel>> models) {
         bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.succeededFuture(states.get()));
-        bus.answerLocally(BusAddresses.PICTURE, _ -> {
+        bus.answerLocally(BusAddresses.CLUSTER_STATE, _ -> {
             Local.SwarmState state = states.get();
             var card = new CoordinatorCard(
                     self,
