@@ -8,7 +8,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
-/** Fields that several of this package's records write alike. */
+/** Reads and writes the fields that several of this package's records share. */
 final class AuditFieldCodec {
     private AuditFieldCodec() {}
 

@@ -5,7 +5,7 @@ import java.util.SequencedSet;
 import java.util.function.BooleanSupplier;
 
 /**
- * The signatures that were last found to be right. Each look at a swarm's members brings their signed records again, and a check takes
+ * A cache of the signatures that were last verified. Each look at a swarm's members brings their signed records again, and a check takes
  * milliseconds of an event loop. A wrong signature is not remembered, so it displaces nothing.
  */
 final class SignatureCache {

@@ -2,7 +2,7 @@ package shoal.codec.draft;
 
 import org.jspecify.annotations.Nullable;
 
-/** How often something has been right of late. */
+/** A decaying average of how often draft tokens were accepted. */
 final class AcceptanceRate {
     /** The prior counts as so many observations. */
     private static final int PRIOR_WEIGHT = 3;

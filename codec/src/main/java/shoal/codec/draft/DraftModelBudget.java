@@ -3,7 +3,7 @@ package shoal.codec.draft;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** What the draft model takes, and when it may run although that token alone does not repay it. */
+/** The draft model's time budget: what a draft costs, and when one may run although its token alone does not repay it. */
 final class DraftModelBudget {
     /** It prefills so many tokens in the time that it drafts one. */
     private static final double PREFILLED_PER_DRAFTED = 5;

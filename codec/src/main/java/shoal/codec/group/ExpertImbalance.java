@@ -3,7 +3,7 @@ package shoal.codec.group;
 import java.util.Arrays;
 import java.util.stream.IntStream;
 
-/** A token's experts fall unevenly on a group's members, and all wait for the one that takes longest. */
+/** Estimates the load imbalance of a mixture: a token's experts fall unevenly on a group's members, and all wait for the slowest. */
 final class ExpertImbalance {
     /** So many experts of a token fall nearly evenly, and counting their ways would take long. */
     private static final int MOST_COUNTED = 16;

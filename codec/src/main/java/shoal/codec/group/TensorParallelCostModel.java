@@ -10,7 +10,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.pipeline.LinkTimes;
 
-/** Predicts the time of an answer's token and of a prompt's near the start of a sequence, from the nodes' own speeds and the links between them. */
+/** Predicts a group's time for a decode token and a prefill token near the start of a sequence, from the nodes' speeds and their links. */
 final class TensorParallelCostModel {
     /** Members of equal speed still finish a step at different times, and each repeats the norms. */
     private static final double STRAGGLING = 1.08;

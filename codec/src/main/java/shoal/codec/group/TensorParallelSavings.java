@@ -1,8 +1,9 @@
 package shoal.codec.group;
 
 /**
- * What a group has saved over its leader alone, less what it has lost. A group in debt is suspended until the leader has computed for fifty
- * times that long. Only work repays it: by the clock, each question of a user who asks now and then would pay for a new trial.
+ * The time that a tensor-parallel group has saved over its leader alone, less what it has lost. A group in debt is suspended until
+ * the leader has computed for fifty times that long. Only work repays it: by the clock, each question of a user who asks now and
+ * then would pay for a new trial.
  */
 final class TensorParallelSavings {
     /** The share of the leader's time that trying a slower group may cost. */

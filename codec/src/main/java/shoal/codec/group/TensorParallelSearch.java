@@ -9,7 +9,10 @@ import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
 
-/** Finds each stage's helpers among its candidates. It picks them greedily, deals all stages, and picks again by what memory has left of them. */
+/**
+ * Finds each stage's tensor-parallel helpers among its candidates. It picks them greedily, deals all stages, and picks again by what
+ * memory has left of them.
+ */
 final class TensorParallelSearch {
     /** A helper must save about this part of its stage's time, since it also is one more machine that can stall. */
     private static final double HELPER_PRICE = 1.03;

@@ -11,8 +11,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
 
 /**
- * Gives the members of all stages their shares: by speed, and within each node's memory. The stages are dealt together, since a node that
- * is full with its own stage has room for others' rows only because it gives its own away. That takes groups which serve all steps.
+ * Assigns each member of a tensor-parallel group its share of the rows: by speed, and within each node's memory. The stages are
+ * dealt together, since a node that is full with its own stage has room for others' rows only because it gives its own away. That
+ * takes groups which serve all steps.
  */
 final class TensorShardAssigner {
     private static final int MOST_ROUNDS = 48;

@@ -10,7 +10,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
-/** Puts what is decided into frames. */
+/** Builds the frames that carry the scheduler's micro-batches and commands to the stages. */
 final class BatchFrameBuilder {
     private final long pipeline;
 

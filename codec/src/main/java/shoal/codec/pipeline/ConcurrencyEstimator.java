@@ -3,7 +3,7 @@ package shoal.codec.pipeline;
 import java.util.Arrays;
 
 /**
- * How many answers usually run at once: the median of the last samples at which any ran, 1 at first. A burst moves no layers, and
+ * Estimates how many requests usually run at once: the median of the last samples at which any ran, 1 at first. A burst moves no layers, and
  * neither does an idle night.
  */
 final class ConcurrencyEstimator {

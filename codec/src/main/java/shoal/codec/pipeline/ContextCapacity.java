@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.LayerInventory.Holding;
 
-/** How long a context the nodes have room for, and when their stages must be set up anew to offer it. */
+/** The longest context that the nodes have memory for, and when their stages must be set up anew to offer it. */
 final class ContextCapacity {
     private final ReconcileContext turn;
     private final NodeRegistry registry;

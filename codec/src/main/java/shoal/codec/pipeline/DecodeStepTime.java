@@ -1,6 +1,6 @@
 package shoal.codec.pipeline;
 
-/** What a decode step of one answer takes without a part of a prompt in its micro-batch. */
+/** The time of one request's decode step without a prefill chunk in its micro-batch. */
 final class DecodeStepTime {
     /** The time changes with the answer's length and with its neighbours, so it is measured again after so many steps with parts. */
     private static final int LIFETIME = 16;

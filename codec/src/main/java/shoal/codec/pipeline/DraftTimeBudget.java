@@ -5,9 +5,9 @@ import shoal.codec.draft.StepCosts;
 import shoal.codec.wire.Slice;
 
 /**
- * Shares the time for drafts among answers. Answers advance in lockstep, since no micro-batch overtakes another, so each waits for the
- * drafts of all. As in fair queueing, an answer's <i>lead</i> is the time that its drafts have taken beyond those of the answer that drafts
- * least, and is bounded. Answers that draft alike have no lead, and neither has a lone one.
+ * Shares the time for speculative drafts among the running requests. Answers advance in lockstep, since no micro-batch overtakes
+ * another, so each waits for the drafts of all. As in fair queueing, an answer's <i>lead</i> is the time that its drafts have taken
+ * beyond those of the answer that drafts least, and is bounded. Answers that draft alike have no lead, and neither has a lone one.
  */
 final class DraftTimeBudget {
     /** All leads together are forgiven at this share of the time, which is what the answer that drafts least loses. */

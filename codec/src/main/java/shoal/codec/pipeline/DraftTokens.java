@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.draft.Draft;
 import shoal.codec.draft.DraftPolicy;
 
-/** One sequence's draft as the scheduler sees it: the slices in flight, and the question that is being answered. */
+/** One sequence's draft tokens as the scheduler sees them: the slices in flight, and the open request for more. */
 final class DraftTokens {
     /** A slice in flight. @param end the position after its last token */
     record Flight(int end, long dueNanos) {}

@@ -3,7 +3,7 @@ package shoal.codec.pipeline;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A running sequence that is still computing the first positions of another. The follower shares its pages and waits. When the leader
+ * A shared prefix that a running sequence, the leader, is still prefilling for a follower. The follower shares its pages and waits. When the leader
  * has got there, or has stopped, the follower is admitted again: it forks what was computed, and computes the rest.
  */
 record InFlightPrefix(Sequence sequence, int positions) {

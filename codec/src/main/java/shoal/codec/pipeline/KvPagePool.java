@@ -3,9 +3,9 @@ package shoal.codec.pipeline;
 import java.util.List;
 
 /**
- * The pages of keys and values that sequences hold in each stage, as the coordinator counts them: the stages hold the same, and the one
- * with the least room sets the bound. A page that several sequences share counts once. Live states and snapshots take from the
- * same memory, at a rate that differs from stage to stage, and count once for each sequence that holds them.
+ * The pool of KV pages, as the coordinator counts them: all stages hold the same pages, and the one with the least room sets the
+ * bound. A page that several sequences share counts once. Live states and snapshots take from the same memory, at a rate that
+ * differs from stage to stage, and count once for each sequence that holds them.
  */
 final class KvPagePool {
     static final int PAGE_POSITIONS = 16;

@@ -15,7 +15,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
 /**
- * Which nodes have which layers ready, how the model is cut now, and what nodes that compute nothing should load. Such
+ * The inventory of loaded layers: which nodes have which, how the model is cut now, and what idle nodes should load. Such
  * a node is a spare for whole shards of the cut. If it is too small for any, it holds a <em>reserve</em>: as many
  * layers as fit, of those that have no spare. Several reserves can replace a large node together, and a node's speed is
  * measured only once it has layers.

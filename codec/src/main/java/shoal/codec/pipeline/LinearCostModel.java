@@ -1,8 +1,8 @@
 package shoal.codec.pipeline;
 
 /**
- * What micro-batches cost one machine, learnt from those that came back: micros = fixed + perToken × tokens, by least squares in which
- * older ones count less and less.
+ * A linear model of what micro-batches cost one machine: micros = fixed + perToken × tokens, by least squares in which older samples
+ * count less and less.
  */
 final class LinearCostModel {
     private static final double FORGET = 0.98;

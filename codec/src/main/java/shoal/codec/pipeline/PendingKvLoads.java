@@ -12,7 +12,7 @@ import shoal.codec.base.PictureSpan;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvTransferPlanner;
 
-/** The scheduler's side of the {@link KvConnector}. */
+/** The sequences that wait for KV pages from elsewhere: the scheduler's side of the {@link KvConnector}. */
 final class PendingKvLoads implements KvConnector {
     private final AdmittedSequences admitted;
     private LongPredicate matches = _ -> false;

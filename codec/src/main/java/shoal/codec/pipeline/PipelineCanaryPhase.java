@@ -9,7 +9,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.PipelineSetupJob.Phase;
 
-/** A job's last phase: sends a canary token through one route after another, each under a new epoch. */
+/** The last phase of a pipeline's set-up: sends a canary token through one route after another, each under a new epoch. */
 final class PipelineCanaryPhase {
     /** The time allowed for a canary, counted from the last word of a stage that it is at work. */
     static final Duration PATIENCE = Duration.ofSeconds(60);

@@ -14,7 +14,7 @@ import shoal.codec.pipeline.LayerInventory.Holding;
 import shoal.codec.pipeline.PipelineSetupJob.Phase;
 import shoal.codec.wire.ErrorCode;
 
-/** A job's middle phases: makes room on the nodes of a planned route, and has them load their stages. */
+/** The middle phases of a pipeline's set-up: makes room on the nodes of a planned route, and has them load their stages. */
 record PipelineLoadPhase(
         ReconcileContext turn,
         NodeRegistry registry,

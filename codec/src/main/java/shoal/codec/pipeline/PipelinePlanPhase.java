@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.PipelineSetupJob.Phase;
 
-/** A job's first phases: waits for nodes, and finds the next route among the spares or by asking for a plan. */
+/** The first phases of a pipeline's set-up: waits for nodes, and finds the next route among the spares or by asking for a plan. */
 record PipelinePlanPhase(
         ReconcileContext turn,
         NodeRegistry registry,

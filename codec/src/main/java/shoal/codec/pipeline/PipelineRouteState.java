@@ -5,7 +5,7 @@ import static shoal.codec.pipeline.ReconcileContext.NEVER;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** The route that serves, the one that has just broken, and the job that makes the next. */
+/** The route that serves, the one that has just broken, and the set-up of the next. */
 final class PipelineRouteState {
     /** New requests wait for a failover until it has made no progress for so long. Later ones are refused with the reason. */
     private static final Duration TAKE_OVER = Duration.ofSeconds(30);

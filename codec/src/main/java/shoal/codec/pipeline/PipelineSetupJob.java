@@ -13,7 +13,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.LayerInventory.Holding;
 
-/** One attempt to bring a route into use. {@link Upkeep} draws its phases. */
+/** One attempt to set up a pipeline along a route through the nodes. {@link Upkeep} draws its phases. */
 final class PipelineSetupJob {
     enum Phase {
         GATHERING,

@@ -5,7 +5,7 @@ import java.util.Set;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.PipelineSetupJob.Phase;
 
-/** How a job ends: its route is put to use, or the job fails, or a loss overtakes it. */
+/** Ends a pipeline's set-up: its route is put to use, or the set-up fails, or a loss overtakes it. */
 record PipelineSetupOutcomes(
         ReconcileContext turn,
         NodeRegistry registry,

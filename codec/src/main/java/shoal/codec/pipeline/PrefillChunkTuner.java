@@ -3,7 +3,7 @@ package shoal.codec.pipeline;
 import shoal.codec.wire.BatchHead;
 
 /**
- * Finds the longest chunk that pays in one pipeline. Where each pass brings experts from a disk or over a GPU's bus, a token's cost
+ * Finds the longest prefill chunk that pays in one pipeline. Where each pass brings experts from a disk or over a GPU's bus, a token's cost
  * falls with the chunk's length. So chunks double for as long as that makes a token clearly cheaper.
  */
 final class PrefillChunkTuner {

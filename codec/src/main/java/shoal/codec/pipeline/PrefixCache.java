@@ -6,8 +6,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finished sequences whose pages stay for later prompts. Eviction is GreedyDual (Young, 1994), with the pages that only this sequence
- * holds as its cost. So a conversation's earlier turns go first, and a long conversation outlives many small requests, but not forever.
+ * The prefix cache: finished sequences whose KV pages stay for later prompts. Eviction is GreedyDual (Young, 1994), with the pages
+ * that only this sequence holds as its cost. So a conversation's earlier turns go first, and a long conversation outlives many small
+ * requests, but not forever.
  */
 final class PrefixCache {
     /** The value of {@link #floor} when each was last used. */

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
-/** What each part of {@link Upkeep} needs while one input is handled: the time, the load, and a place for its effects. */
+/**
+ * What each part of {@link Upkeep}, the placement's reconciler, needs while one input is handled: the time, the load, and a place
+ * for its effects.
+ */
 final class ReconcileContext {
     static final long NEVER = Long.MAX_VALUE;
 

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** Neighbouring stages, from first to last, that took over together. */
+/** Neighbouring stages, from first to last, that took over together in a failover. */
 record RecoveringStages(int first, int last) {
     static List<RecoveringStages> of(SortedSet<Integer> stages) {
         var groups = new ArrayList<RecoveringStages>();

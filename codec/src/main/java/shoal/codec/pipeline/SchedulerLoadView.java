@@ -8,7 +8,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.PipelineSpeed;
 import shoal.codec.internal.pipeline.SchedulerLoad;
 
-/** The scheduler's side of the {@link SchedulerLoad}. */
+/** Reads a scheduler's {@link SchedulerLoad} from its table of sequences. */
 final class SchedulerLoadView implements SchedulerLoad {
     /** Turning machines to another prompt takes time, so the begun one stays foremost until it is this many times as long. */
     private static final int LEAD_OF_BEGUN = 2;

@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.base.TimeLeft;
 import shoal.codec.command.Command;
 
-/** How far the loads are that a new route waits for. Nothing that waits for them gives up while they advance. */
+/** The progress of the layer loads that a new route waits for. Nothing that waits for them gives up while they advance. */
 final class StageLoadProgress {
     /** A node tells nothing while it checks or opens layers that it has. That may take as long as on a disk of this speed. */
     private static final double SLOWEST_DISK_BYTES_PER_NANO = 0.01;

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Slice;
 
-/** Writes into each slice the snapshots that its sequence's {@link SnapshotPlan} wants and the stages have room for. */
+/** Schedules snapshots of recurrent state: each slice gets those that its sequence's {@link SnapshotPlan} wants and the stages have room for. */
 final class StateSnapshotScheduler {
     private final AdmittedSequences admitted;
 

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.models.Supply;
 
 /**
- * Ends the waits for files that cannot come. While a model has requests and no pipeline, it asks for the model's {@link Supply} at each beat.
- * A fetch alone would look for a source for minutes, and then begin again.
+ * Fails the requests that wait for a model whose files cannot come. While a model has requests and no pipeline, it asks for the
+ * model's {@link Supply} at each beat. A fetch alone would look for a source for minutes, and then begin again.
  */
 final class MissingFileWatchdog {
     /** A little less than a beat. One answer may meet a file that is being renamed, so no wait ends before the second. */

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 
-/** When each loaded model was last used, on any machine, and how long it stays after that. */
+/** The keep-alive of loaded models: when each was last used, on any machine, and how long it stays after that. */
 final class ModelKeepAlive {
     /** Ollama's. */
     private final Map<String, Long> usedNanos = new HashMap<>();

@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * Decides which models are in memory. Models get room in the order of their oldest requests. A model that must leave first stops taking
- * requests, and goes once every machine has confirmed that none runs.
+ * Decides which models are loaded and evicted, on the machine that is the swarm's steward. Models get room in the order of their
+ * oldest requests. A model that must leave first stops taking requests, and goes once every machine has confirmed that none runs.
  *
  * <p>Sizes give a first estimate of what fits. Only a model's coordinator knows for sure, so its {@link Runner.State#LACKS_ROOM} makes
  * room too, one step at a time: first the other models' spares go, then the models.

@@ -7,7 +7,10 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** One machine's requests for one model. They are counted as they come and go, so that no question walks through a crowd. */
+/**
+ * Counts one machine's waiting and running requests for one model. They are counted as they come and go, so that no question walks
+ * through a crowd.
+ */
 final class ModelRequestCounts {
     /** One request. */
     static final class Hold {

@@ -17,7 +17,7 @@ import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.models.DiskReport;
 
 /**
- * What the other machines have last said, and which of them answer. This alone decides whether a machine counts as off; only a running
+ * The other machines' latest reports, and which of them are alive. This alone decides whether a machine counts as off; only a running
  * pipeline has heartbeats of its own. A machine that may not coordinate exchanges reports only with those that may, and probes the rest.
  * In a large swarm, a member watches only the {@link ControlPlane}, and takes its word for the others.
  */

@@ -15,7 +15,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.ModelRequestCounts.Hold;
 
-/** The requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */
+/** Admits the requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */
 final class RequestAdmission {
     /** A coordinator that has just started may miss a node for a moment, which is no reason to fail. */
     private static final long PATIENCE_NANOS = Duration.ofSeconds(3).toNanos();

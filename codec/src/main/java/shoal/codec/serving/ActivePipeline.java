@@ -31,7 +31,7 @@ import shoal.codec.wire.FromStage;
 import shoal.codec.wire.Slice;
 
 /**
- * An engine's hold on the nodes: the pipeline in use, the tasks that make nodes its stages, and who may send what. The stages of earlier
+ * The pipeline that an engine has in use, the tasks that make nodes its stages, and who may send what. The stages of earlier
  * pipelines keep their KV caches until a token has passed the present one, since a failover may come back to them.
  */
 final class ActivePipeline {

@@ -19,7 +19,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 
 /**
- * The leader's side of the {@link Journal}. A resumable answer's events wait here until all standbys have them, so that its client can
+ * Replicates the leader's {@link Journal} to its standbys. A resumable answer's events wait here until all standbys have them, so that its client can
  * fetch the rest from any of these. A standby that is too slow is dropped.
  */
 final class JournalReplicator {

@@ -5,7 +5,7 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import shoal.codec.base.Machine;
 
-/** A machine within another. Inputs that its own effects cause wait for their turn, so it is never entered twice. */
+/** A state machine within another. Inputs that its own effects cause wait for their turn, so it is never entered twice. */
 final class NestedStateMachine<I, O> {
     private final Machine<I, O> machine;
     private final LongSupplier clock;

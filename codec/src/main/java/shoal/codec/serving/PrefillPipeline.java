@@ -18,7 +18,7 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
-/** A pipeline of sections, and how much of one prompt each of them holds. They keep that for the conversation's next turn. */
+/** A pipeline of sections that only prefills, and how much of one prompt each section holds. They keep that for the conversation's next turn. */
 final class PrefillPipeline {
     private static final int PAGE = PageHashes.PAGE_POSITIONS;
 

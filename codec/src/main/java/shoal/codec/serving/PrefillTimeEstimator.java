@@ -6,7 +6,7 @@ import java.util.OptionalLong;
 import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
 
-/** Says when one prompt will be prefilled. A token's time grows with its position, so a line is fitted to the times so far. */
+/** Estimates when one prompt's prefill will end. A token's time grows with its position, so a line is fitted to the times so far. */
 final class PrefillTimeEstimator {
     /** Pages come in bursts, so the time is taken over at least so long. */
     private static final long SAMPLE_NANOS = 1_000_000_000;

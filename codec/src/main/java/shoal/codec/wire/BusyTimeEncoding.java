@@ -3,7 +3,7 @@ package shoal.codec.wire;
 import static shoal.codec.base.Bounds.requireRange;
 
 /**
- * How long a stage computed, in two bytes: the upper 4 bits say how often the lower 12 are to be doubled. Exact to 1 in 2,048, from
+ * Encodes how long a stage computed in two bytes: the upper 4 bits say how often the lower 12 are to be doubled. Exact to 1 in 2,048, from
  * a microsecond to two minutes.
  */
 final class BusyTimeEncoding {

@@ -2,7 +2,7 @@ package shoal.codec.internal.kept;
 
 import shoal.codec.base.NodeId;
 
-/** What an {@link AnswerReplica} wants. */
+/** An action that an {@link AnswerReplica} asks its driver for. */
 public sealed interface AnswerReplicaEffect {
     /** Generates the rest of the transcript. @param isTakeover false at the client's own request */
     record StartWriting(boolean isTakeover) implements AnswerReplicaEffect {}

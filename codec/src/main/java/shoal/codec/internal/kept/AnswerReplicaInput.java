@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
-/** What can happen to an {@link AnswerReplica}. */
+/** An event that an {@link AnswerReplica} handles. */
 public sealed interface AnswerReplicaInput {
     /** A client has asked this machine, which becomes the first writer. */
     record Begin() implements AnswerReplicaInput {}

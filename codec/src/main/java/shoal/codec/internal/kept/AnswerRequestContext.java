@@ -5,7 +5,7 @@ import java.util.Set;
 import shoal.codec.base.NodeId;
 
 /**
- * The circumstances of an answer's question, which travel with its copies.
+ * The context of a kept answer's request, which travels with its copies.
  *
  * @param device the id of the key that has asked; empty for a client that is no person
  * @param audience the machines that could see text at that time; empty in a swarm without a roster, where all coordinators may

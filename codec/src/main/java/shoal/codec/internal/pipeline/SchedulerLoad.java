@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Scheduler;
 
-/** What a scheduler has to do, for those who divide requests among several. */
+/** A scheduler's load, as the balancing of requests among replicas sees it. */
 public interface SchedulerLoad {
     /** Clients allow far longer answers than they get. An answer is expected to go on for so many tokens, or for as many as it has. */
     int USUAL_ANSWER = 256;

@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 import shoal.codec.prefix.PageHashes;
 
 /**
- * A spare's account of its KV backups. Sequences share runs of pages as they do in the stage. Runs that the spare's disk has too are
+ * A spare's index of its KV backups. Sequences share runs of pages as they do in the stage. Runs that the spare's disk has too are
  * evicted first, so a backup of any length passes through a bounded memory. It is not thread-safe.
  *
  * @param <P> the memory of a run

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.prefix.PageHashes;
 
 /**
- * Decides what a stage sends next to its spare. A page that several sequences share travels once, and none travels that the spare's
+ * Decides which KV pages a stage sends next to its spare. A page that several sequences share travels once, and none travels that the spare's
  * {@link KvBackupIndex} or disk has. An older spare tells nothing, and gets each running sequence from its start.
  */
 public final class KvBackupQueue {

@@ -19,8 +19,8 @@ import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixMessage;
 
 /**
- * What the nodes' disks hold of one model's recent prompts. It has only what a node has confirmed, never what was ordered. Nodes
- * evict without a word, so a restore asks its sources again before it counts on them.
+ * The coordinator's directory of the KV pages that the nodes' disks hold for one model's recent prompts. It has only what a node has
+ * confirmed, never what was ordered. Nodes evict without a word, so a restore asks its sources again before it counts on them.
  */
 public final class KvCacheDirectory {
     private static final int MOST_PROMPTS = 128;

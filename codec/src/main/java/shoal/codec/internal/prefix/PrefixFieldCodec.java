@@ -16,7 +16,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 
-/** Fields that the header and the messages share. */
+/** Reads and writes the fields that a prefix file's header and the messages share. */
 public final class PrefixFieldCodec {
     public static final int MAX_TEXT_BYTES = 512;
 

@@ -9,7 +9,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.member.Roster;
 
 /**
- * What a controller has heard from all members. It follows the controller's reply to a report, so that a member of a large swarm need not
+ * A controller's summary of all members' reports. It follows the controller's reply to a report, so that a member of a large swarm need not
  * ask each of the others.
  *
  * @param machines by their {@link #key}s: the memory that each gives to models, or {@link #OFF}

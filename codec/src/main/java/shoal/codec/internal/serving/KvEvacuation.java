@@ -20,7 +20,7 @@ import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.wire.Frame;
 
-/** Brings the sequences of a pipeline that ends to the disks, where any other pipeline finds them. */
+/** Offloads the KV pages of a closing pipeline's sequences to the disks, where any other pipeline finds them. */
 final class KvEvacuation {
     /** An answer waits in mid-sentence, and a node that works on a question says so each second. */
     private static final Duration SILENCE = Duration.ofSeconds(3);

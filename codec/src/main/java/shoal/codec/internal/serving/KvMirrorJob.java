@@ -15,7 +15,10 @@ import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
-/** Makes the second copy of one stage's part of a prompt. A spare writes it from its KV backup, and only what that lacks travels as a loan. */
+/**
+ * Makes the second copy on disk, the mirror, of one stage's KV pages for a prompt. A spare writes it from its KV backup, and only
+ * what that lacks travels as a loan.
+ */
 final class KvMirrorJob {
     private final KvTransferScheduler transfers;
     private final PendingKvRequests questions;

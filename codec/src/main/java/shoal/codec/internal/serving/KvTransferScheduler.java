@@ -29,7 +29,7 @@ import shoal.codec.serving.Surroundings;
 import shoal.codec.wire.Provenance;
 
 /**
- * Turns an engine's wishes about KV pages into questions to the nodes (ADR 72). It has no socket, thread or clock of its own, so the
+ * Schedules an engine's transfers of KV pages, as requests to the nodes (ADR 72). It has no socket, thread or clock of its own, so the
  * product and the cluster simulation run the same code. Whatever fails here only has pages computed again.
  */
 public final class KvTransferScheduler implements KvMover {

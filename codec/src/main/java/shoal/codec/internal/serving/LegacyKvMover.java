@@ -14,7 +14,10 @@ import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 
-/** Serves a driver that was written for a release: it has no {@link KvTransport}, and carries out the engine's effects about prefixes itself. */
+/**
+ * The {@link KvMover} of a driver that was written for a release: it has no {@link KvTransport}, and carries out the engine's
+ * effects about prefixes itself.
+ */
 public final class LegacyKvMover implements KvMover {
     private record Open(Restore wish, long untilNanos) {}
 

@@ -21,7 +21,10 @@ import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
-/** The open questions about KV pages. Each is answered once: by its node, or by a refusal when the node is lost or makes no progress. */
+/**
+ * The requests about KV pages that the nodes have not answered yet. Each is answered once: by its node, or by a refusal when the
+ * node is lost or makes no progress.
+ */
 final class PendingKvRequests {
     /** A stage copies pages only between its micro-batches, which may be long. */
     private static final Duration WITHOUT_PROGRESS = Duration.ofMinutes(2);

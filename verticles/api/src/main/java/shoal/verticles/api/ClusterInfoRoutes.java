@@ -18,7 +18,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** How a swarm tells over HTTP what it consists of. */
+/** The routes that tell what a swarm consists of. */
 final class ClusterInfoRoutes {
     private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final int MAX_SEQUENCES = 65_536;

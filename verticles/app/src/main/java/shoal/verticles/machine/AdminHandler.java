@@ -36,7 +36,7 @@ import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.JsonNode;
 
-/** Carries out the orders of this machine's user. */
+/** Carries out the administrative requests, the orders, of this machine's user. */
 final class AdminHandler extends VerticleBase {
     private static final Duration OWNER_TIMEOUT = Duration.ofSeconds(5);
 

@@ -33,7 +33,7 @@ import shoal.verticles.launcher.LocalCoordinators;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 
-/** A machine's side of its cluster state: it tells what the roster and the list say, and starts and stops the coordinators. One event loop. */
+/** Feeds the roster and the list of models into the cluster state, and starts and stops the machine's coordinators. One event loop. */
 final class ModelLoadingVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ModelLoadingVerticle.class);
     private static final long GARBAGE_MILLIS = 60_000;

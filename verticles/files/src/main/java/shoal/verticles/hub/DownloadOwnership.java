@@ -24,9 +24,9 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.MissingNode;
 
 /**
- * The files that Shoal writes outside its stores: into the hub's cache, which it shares with other programs, and into its folders of
- * conversions and downloads. It tells {@link FileOwnership} what is known about them, and which of them a store still claims.
- * All paths are real ones, and all methods block.
+ * Records the files that Shoal writes outside its stores: into the hub's cache, which it shares with other programs, and into its
+ * folders of conversions and downloads. It tells {@link FileOwnership} what is known about them, and which of them a store still
+ * claims. All paths are real ones, and all methods block.
  */
 public final class DownloadOwnership {
     private final HubSettings settings;

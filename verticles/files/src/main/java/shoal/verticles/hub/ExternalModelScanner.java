@@ -15,7 +15,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 
 /**
- * The models that Hugging Face's clients, Ollama, LM Studio and llama.cpp have downloaded. It only reads their folders.
+ * Finds the models that Hugging Face's clients, Ollama, LM Studio and llama.cpp have downloaded. It only reads their folders.
  * All methods block.
  */
 public final class ExternalModelScanner {

@@ -10,7 +10,7 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Whatever computes with a part of a stored file passes here first. The store's own files came from other machines, and are checked at
+ * Verifies a part of a stored file before anything computes with it. The store's own files came from other machines, and are checked at
  * once. Of a user's file, which is used where it lies, only the header is: its weights are checked beside the first answers.
  */
 public final class PartialFileVerifier {

@@ -13,7 +13,7 @@ import shoal.codec.base.Hash256;
 import shoal.verticles.disk.AtomicFile;
 
 /**
- * How far a long pass over a model has got, on disk, so that the next process goes on from there. All methods block.
+ * How far a long hashing pass over a model has got, on disk, so that the next process goes on from there. All methods block.
  *
  * @param subject all that the state depends on, so that it serves no other pass
  */

@@ -9,7 +9,7 @@ import java.util.Locale;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 
-/** Which files go when there is not enough room for another: those used longest ago, never one that is pinned, in use or its user's. */
+/** Chooses the files that go when there is no room for another: those used longest ago, never one that is pinned, in use or its user's. */
 final class StoreEviction {
     private StoreEviction() {}
 

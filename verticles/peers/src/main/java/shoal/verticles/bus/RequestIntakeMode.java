@@ -3,7 +3,7 @@ package shoal.verticles.bus;
 import java.util.Set;
 
 /**
- * What a machine's HTTP server does with requests for a model.
+ * Whether a machine's HTTP server takes requests for a model.
  *
  * @param withSuccessor the files of the models that another machine can coordinate
  */

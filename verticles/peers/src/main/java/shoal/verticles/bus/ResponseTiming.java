@@ -1,6 +1,6 @@
 package shoal.verticles.bus;
 
-/** When the first and the last token came. */
+/** The times of a response's first and last token. */
 public final class ResponseTiming {
     private final long begunNanos;
     private long firstNanos;

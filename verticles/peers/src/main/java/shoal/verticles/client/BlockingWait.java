@@ -8,7 +8,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import shoal.verticles.quic.QuicEndpoint;
 
-/** Waiting on a program's own thread, never on an event loop. */
+/** Waits for a future on a program's own thread, never on an event loop. */
 public final class BlockingWait {
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 

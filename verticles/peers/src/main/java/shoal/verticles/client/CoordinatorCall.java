@@ -43,7 +43,7 @@ import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.WakeRequest;
 
-/** One question to a coordinator by QUIC. An {@link AnswerOwner} takes it on to those that take over. One event loop. */
+/** One call to a coordinator by QUIC. An {@link AnswerOwner} takes it on to those that take over. One event loop. */
 final class CoordinatorCall {
     private static final Logger LOG = LoggerFactory.getLogger(CoordinatorCall.class);
 

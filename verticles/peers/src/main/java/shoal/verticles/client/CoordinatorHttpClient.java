@@ -17,7 +17,7 @@ import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Fetches JSON pages from a coordinator's HTTP server, through its door. */
+/** Fetches JSON from a coordinator's HTTP server, through its proxy stream. */
 public final class CoordinatorHttpClient {
     public static final int USUAL_BYTES = 512 * 1024;
 

@@ -16,7 +16,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
-/** What a machine's owner asks of the node on it. */
+/** The client by which a machine's owner commands the node on it. */
 public final class NodeAdminClient {
     private static final Duration TIMEOUT = Duration.ofHours(24);
 

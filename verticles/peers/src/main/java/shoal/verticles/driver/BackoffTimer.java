@@ -5,8 +5,8 @@ import io.vertx.core.Vertx;
 import java.util.function.BooleanSupplier;
 
 /**
- * Repeats a chore on the context that is current when it is made: at its pace while there is something to do, and ever less often after
- * that, so that a machine at rest seldom wakes. What is likely to bring work calls {@link #wake}.
+ * A periodic timer on the context that is current when it is made: it fires at its pace while there is something to do, and ever
+ * less often after that, so that a machine at rest seldom wakes. What is likely to bring work calls {@link #wake}.
  */
 public final class BackoffTimer {
     private final Vertx vertx;

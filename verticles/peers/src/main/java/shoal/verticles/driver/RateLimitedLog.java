@@ -8,7 +8,10 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.Throttle;
 
-/** Logs what peers and trackers can cause at will. After a burst it writes one line a minute, and the others only at DEBUG. For one thread. */
+/**
+ * Bounds the log lines that peers and trackers can cause at will. After a burst it writes one line a minute, and the others only at
+ * DEBUG. For one thread.
+ */
 public final class RateLimitedLog {
     private static final int BURST = 20;
 

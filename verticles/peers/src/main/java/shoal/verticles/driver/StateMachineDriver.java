@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import shoal.codec.base.Machine;
 
 /**
- * Feeds a machine what really happens and has its effects carried out, on the context that is current when it is made. It is
+ * Feeds a state machine real events and has its effects carried out, on the context that is current when it is made. It is
  * an {@link EffectLoop} with one timer, which wakes the machine at its deadline.
  *
  * @param <I> what can happen

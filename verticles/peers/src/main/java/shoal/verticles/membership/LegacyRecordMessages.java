@@ -18,7 +18,7 @@ import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 
-/** The edge of the {@link RecordExchange}: up to Shoal 0.4 each kind of record has a message of its own. What returns no future blocks. */
+/** Translates for the {@link RecordExchange}: up to Shoal 0.4 each kind of record has a message of its own. What returns no future blocks. */
 public record LegacyRecordMessages(Context context, LocalSwarmRecords book) {
     /** The list of models is left out, since it travels with the report on a disk. */
     Future<Void> exchange(PeerConnection peer) {

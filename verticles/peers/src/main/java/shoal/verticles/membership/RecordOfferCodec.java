@@ -8,7 +8,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.wire.Frame;
 
-/** The form of an offer that has several parts. */
+/** Reads and writes an offer of records that has several parts. */
 final class RecordOfferCodec {
     private RecordOfferCodec() {}
 

@@ -8,8 +8,8 @@ import java.util.ArrayDeque;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Memory outside the heap, lent and counted: it goes back when each holder that retained it has released it. For any thread. What reads it
- * must have ended before.
+ * A reference-counted buffer outside the heap, which returns to its pool when each holder that retained it has released it. For any
+ * thread. What reads it must have ended before.
  *
  * <p>What holds bulk is kept for the next caller that asks for as much. Netty's pool gives large memory back to the system whenever none of
  * it is in use, and new memory is zeroed: with frames that come and go at once every byte was written twice.

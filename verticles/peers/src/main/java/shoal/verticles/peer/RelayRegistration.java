@@ -4,7 +4,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 
 /**
- * A relay has taken this process on.
+ * This process's registration at a relay.
  *
  * @param relay as it was named
  * @param id the relay's node id; this process's own where the address leads to itself

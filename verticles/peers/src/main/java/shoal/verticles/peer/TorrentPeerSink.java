@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.List;
 
-/** How a running fetch takes sources that are no Shoal peers. Its methods may be called from any thread, and take effect in their order. */
+/** Takes the sources of a running fetch that are no Shoal peers. Its methods may be called from any thread, and take effect in their order. */
 public interface TorrentPeerSink {
     /**
      * A part of the stored file that a web seed has as a file of its own (BEP 19).

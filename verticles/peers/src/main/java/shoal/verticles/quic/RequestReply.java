@@ -10,7 +10,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 
-/** {@link PeerConnection#ask}, for any connection that opens streams. */
+/** One request and its reply, as {@link PeerConnection#ask}, for any connection that opens streams. */
 final class RequestReply {
     private RequestReply() {}
 

@@ -33,7 +33,7 @@ import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PeerNetwork;
 
-/** A coordinator's side of loading on demand: it reports how it is, and shares its nodes with other models. One event loop. */
+/** Reports a coordinator's state for loading on demand, and shares its nodes with other models. One event loop. */
 final class ModelStateReporter {
     private static final long LEAST_MEETING_MILLIS = 500;
 

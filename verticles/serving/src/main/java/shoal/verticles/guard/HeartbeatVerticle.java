@@ -31,8 +31,8 @@ import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
- * Answers beats of coordinators, holds the trip-wires by which it notices this process's death, and asks it to take the work back
- * when the machine is to rest or to end. Its event loop never computes.
+ * Answers the coordinators' heartbeats, holds the tripwires by which they notice this process's death, and has the node drained when
+ * the machine is to rest or to end. Its event loop never computes.
  */
 public final class HeartbeatVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(HeartbeatVerticle.class);

@@ -10,8 +10,8 @@ import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.ActivationType;
 
 /**
- * Activations as they travel, and as kernels take them: F32 rows. Memory is used again and again: what comes in and what a stage gives
- * are valid until the next micro-batch; what goes out is given back once it was sent.
+ * Converts activations between their wire form and the F32 rows that kernels take. Memory is used again and again: what comes in and
+ * what a stage gives are valid until the next micro-batch; what goes out is given back once it was sent.
  */
 final class ActivationBuffers {
     private static final int MAX_FREE = 16;

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.device.KernelCache;
 
 /**
- * What a machine computes while no other program has its processor. It lies in the account's cache, so all commands and the running machine
- * go by one figure.
+ * Caches how fast a machine computes while no other program has its processor. It lies in the account's cache, so all commands and
+ * the running machine go by one figure.
  *
  * @param isEstimate whether the processor was busy, so that the figure is scaled up from one thread's
  */

@@ -5,7 +5,7 @@ import shoal.bridge.model.StageMemory;
 import shoal.codec.pipeline.SnapshotPlan;
 
 /**
- * The memory that a stage offers to its coordinator.
+ * The memory for KV pages that a stage offers to its coordinator.
  *
  * @param pages of keys and values
  * @param snapshotPages how many of them a live state or a snapshot takes

@@ -17,8 +17,8 @@ import shoal.codec.pipeline.SpeedWindow;
 import shoal.verticles.disk.AtomicFile;
 
 /**
- * How fast this machine was measured to be, for each kind of weights; kept in the store's directory beside the name of the kernels and
- * of the machine, and forgotten when either is another. Safe for several threads.
+ * Stores this machine's measured speed for each kind of weights, beside the names of the kernels and of the machine, and forgets it
+ * when either changes. Safe for several threads.
  */
 final class MeasuredSpeedStore {
     private static final Logger LOG = LoggerFactory.getLogger(MeasuredSpeedStore.class);

@@ -11,8 +11,8 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 
 /**
- * Runs some layers of an open stage as a stage of their own. Both read the same weights, except with ggml, which needs room
- * for them twice. Sections are opened and closed on the computing thread, and any thread may ask about them.
+ * Runs some layers of an open stage as a section: a stage of their own that only prefills. Both read the same weights, except with
+ * ggml, which needs room for them twice. Sections are opened and closed on the computing thread, and any thread may ask about them.
  */
 final class PrefillSubStages {
     private static final Logger LOG = LoggerFactory.getLogger(PrefillSubStages.class);

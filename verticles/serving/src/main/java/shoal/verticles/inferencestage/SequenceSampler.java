@@ -18,8 +18,8 @@ import shoal.codec.wire.Slice;
 import shoal.codec.wire.TokenLogprob;
 
 /**
- * How one sequence's tokens are chosen on its last stage: the tokens before, where sampling looks back at them, and the state that goes
- * from token to token. On the computing thread alone.
+ * Samples one sequence's tokens on its last stage: it has the tokens before, where sampling looks back at them, and the state that
+ * goes from token to token. On the computing thread alone.
  */
 final class SequenceSampler {
     /** More than a sequence can run ahead. */

@@ -27,7 +27,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
- * What a stage with paged experts has to do with sequences: it sets aside one whose experts are slow to come, so that the others go on, and
+ * Schedules sequences in a stage with paged experts: it sets aside one whose experts are slow to come, so that the others go on, and
  * it counts the experts that each one uses. The computing thread runs batches; the event loop takes what they leave.
  */
 final class StageExpertPaging {

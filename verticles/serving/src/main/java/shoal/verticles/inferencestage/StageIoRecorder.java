@@ -14,7 +14,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
- * Notes what goes in and out of stages, session by session, while a proof is requested: how many tokens, and SHA-256 over what
+ * Records what goes in and out of stages, session by session, while a proof is requested: how many tokens, and SHA-256 over what
  * travelled. Safe for several threads.
  */
 final class StageIoRecorder {

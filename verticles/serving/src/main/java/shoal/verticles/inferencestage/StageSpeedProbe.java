@@ -8,7 +8,7 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 
-/** How fast a stage computes one token, tried out on the stage itself; which also warms up its code and its weights. */
+/** Measures how fast a stage computes one token, which also warms up its code and its weights. */
 final class StageSpeedProbe {
     /** It is short, because a request may come that waits for the stage. */
     private static final long BUDGET_NANOS = 15_000_000;

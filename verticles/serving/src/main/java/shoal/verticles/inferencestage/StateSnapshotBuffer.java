@@ -3,7 +3,7 @@ package shoal.verticles.inferencestage;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
-/** A snapshot on its way to a standby node, outside the heap. Its owner closes it, on any thread. */
+/** A snapshot of recurrent state on its way to a spare, outside the heap. Its owner closes it, on any thread. */
 final class StateSnapshotBuffer implements AutoCloseable {
     private final Arena arena = Arena.ofShared();
     private final MemorySegment bytes;

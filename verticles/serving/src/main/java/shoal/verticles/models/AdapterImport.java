@@ -26,8 +26,8 @@ import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
 
 /**
- * Gives a copy of a model the overlays that its maker has named. Shoal keeps files of its own of them, since a trainer writes over its
- * output. It blocks.
+ * Gives a copy of a model the overlays, such as LoRA adapters, that its maker has named. Shoal keeps files of its own of them, since
+ * a trainer writes over its output. It blocks.
  *
  * @param name of the copy
  */

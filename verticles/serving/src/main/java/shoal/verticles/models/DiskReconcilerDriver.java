@@ -38,7 +38,10 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.StateMachineDriver;
 
-/** Drives the {@link DiskKeeper}. Its looks and chores run on threads that end with their work. Any thread may call it. */
+/**
+ * Drives the {@link DiskKeeper}, which keeps the disk in step with the list of models. Its looks and chores run on threads that end
+ * with their work. Any thread may call it.
+ */
 final class DiskReconcilerDriver {
     private static final Logger LOG = LoggerFactory.getLogger(DiskReconcilerDriver.class);
 

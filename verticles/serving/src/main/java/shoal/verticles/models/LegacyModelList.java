@@ -21,7 +21,10 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
-/** An owner of 0.2 keeps no list of models. Its members make the entries up, from the roster and the files that it seeds. It blocks. */
+/**
+ * Stands in for the list of models that an owner of 0.2 does not keep. Its members make the entries up, from the roster and the
+ * files that it seeds. It blocks.
+ */
 record LegacyModelList(ModelsContext host, PeerNetwork peers) {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
 

@@ -22,7 +22,10 @@ import shoal.verticles.bus.ModelChangeRequest;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.progress.Progress;
 
-/** Carries out clients' orders. Each begins and ends with a survey, so it sees what others changed, and they see its result. It blocks. */
+/**
+ * Carries out clients' requests to pull, copy and remove models. Each begins and ends with a survey, so it sees what others changed,
+ * and they see its result. It blocks.
+ */
 record ModelChangeHandler(ModelsContext host, DiskReportCollector disks, PullDriver pulls, DiskReconcilerDriver keeper, LayerPrefetcher deliveries) {
     private static final long FOLLOW_NANOS = 200_000_000;
 

@@ -25,7 +25,7 @@ import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.RetryPolicy;
 
 /**
- * Brings this machine's part of one model: its header, its share, and on a mirror all of it. With the header comes the hash
+ * Fetches this machine's part of one model: its header, its share, and on a mirror all of it. With the header comes the hash
  * tree, by which a node can take any layer from the hub while the machine that pulled the model is off.
  */
 final class ModelShareFetch {

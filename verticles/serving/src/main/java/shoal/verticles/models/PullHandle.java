@@ -20,7 +20,7 @@ import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.RetryPolicy;
 
-/** One run of {@link Pulls}, as its work sees it: it tells the steps, and notes the files. Any thread may call it. */
+/** The handle of one run of {@link Pulls}, by which its work reports steps and notes files. Any thread may call it. */
 final class PullHandle implements ResolveListener {
     private static final long BUSY_NANOS = 500_000_000;
 

@@ -24,7 +24,7 @@ import shoal.verticles.store.HashCheckpoint;
 import shoal.verticles.web.PermanentFailureException;
 
 /**
- * The one pass over a model that no disk holds. It hashes every piece, and keeps this machine's in a spool, since the store takes none
+ * The one pass that hashes a model which no disk holds whole. It hashes every piece, and keeps this machine's in a spool, since the store takes none
  * before it has the tree. A pass that has ended early goes on from its bookmark. All methods block.
  */
 final class StreamingHashPass {

@@ -26,7 +26,7 @@ import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * What becomes of a machine's models when it changes its swarm. The new one gets those that the user brings along, and no other: the
+ * Migrates a machine's models when it changes its swarm. The new one gets those that the user brings along, and no other: the
  * store stops serving them, and deletes no whole file. All methods block.
  *
  * @param store of {@code up} or {@code join}

@@ -15,7 +15,7 @@ import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.StateKind;
 
-/** Gives a model in this process the longest beginning that a shelf has of each prompt. */
+/** Gives a model in this process the longest prefix of each prompt that is on disk. */
 public final class DiskPrefixSource implements PromptSource {
     private final PrefixStore shelf;
     private final Stage stage;

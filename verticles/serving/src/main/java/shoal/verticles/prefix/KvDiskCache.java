@@ -36,8 +36,8 @@ import shoal.verticles.prefix.PrefixStore.Entry;
 import shoal.verticles.store.KvDiskQuota;
 
 /**
- * Decides which conversations' files a node admits, evicts and deletes. Blocking. Its monitor guards the files' names, and is never held
- * while a file's content is written.
+ * A node's disk cache of conversations: it decides which files are admitted, evicted and deleted. Blocking. Its monitor guards the
+ * files' names, and is never held while a file's content is written.
  */
 final class KvDiskCache implements KvDiskQuota.Caches {
     /** The automatic quota has this part of the available disk for earlier conversations. */

@@ -8,7 +8,7 @@ import java.util.function.LongConsumer;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.verticles.peer.FrameStream;
 
-/** Tells a coordinator each second whether the work on its question has advanced, since its deadlines count from that. Any thread may report. */
+/** Tells a coordinator each second whether the work on its request has advanced, since its deadlines count from that. Any thread may report. */
 final class KvProgressReporter {
     private static final long WORD_MILLIS = 1000;
 

@@ -18,7 +18,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 
-/** The asker's end of a prefill stream, for a thread that may wait. */
+/** The client's end of a remote prefill's stream, for a thread that may wait. */
 final class RemotePrefillStream implements AutoCloseable {
     private static final int MOST_UNREAD = 32;
     private static final long LOOK_NANOS = 50_000_000;

@@ -33,7 +33,7 @@ import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 
 /**
- * The adapter for coordinators whose cards come in no report: roles, and machines before 0.4. It finds them in the DHT and among the
+ * Polls the coordinators whose cards come in no report: roles, and machines before 0.4. It finds them in the DHT and among the
  * connections, asks each for its {@code /v1/models}, and makes their cards up. One event loop.
  */
 final class CoordinatorPoller {

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.bus.Local;
 
-/** One generation of an answer. It gathers the coordinator's events into blocks, and reports each step to the {@link ResponseWriter}. */
+/** One of a request's {@code n} completions. It gathers the coordinator's events into blocks, and reports each step to the {@link ResponseWriter}. */
 public final class CompletionChoice {
     private final int index;
     private final String id;

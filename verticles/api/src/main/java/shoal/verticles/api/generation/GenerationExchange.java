@@ -27,7 +27,7 @@ import shoal.verticles.api.routing.Requester;
 import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ObjectNode;
 
-/** One request, from the start of its generations to the last byte of the answer. One event loop. */
+/** One HTTP exchange, from the start of its generations to the last byte of the response. One event loop. */
 final class GenerationExchange {
     /** What all runs share. */
     record Shared(Vertx vertx, ModelRouter models, ResumableStreams streams, ApiMetrics metrics, Duration keepAlive) {}

@@ -5,7 +5,7 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * How a client wants its answer.
+ * The options with which a client wants its response written.
  *
  * @param journal what another coordinator needs to go on with the stream; null if the stream is not resumable
  */

@@ -11,7 +11,7 @@ import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 
 /**
- * Streamed answers that can be gone on with: by their id, for a while after the client's connection broke and after their end. One
+ * The streamed answers that a client can resume by their id, for a while after its connection broke and after their end. One
  * event loop.
  */
 final class ResumableStreams {

@@ -18,7 +18,7 @@ import shoal.verticles.api.http.ApiException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** How tokens are chosen, as fields of a request: OpenAI's, and by the names of llama.cpp's server what OpenAI's API lacks. */
+/** Reads a request's sampling parameters: OpenAI's, and by the names of llama.cpp's server those that OpenAI's API lacks. */
 final class SamplingParamsParser {
     private SamplingParamsParser() {}
 

@@ -1,6 +1,6 @@
 package shoal.verticles.api.http;
 
-/** Where the swarm serves its page at present. Any thread may ask, and nothing blocks. */
+/** The origins at which the swarm serves its page at present. Any thread may ask, and nothing blocks. */
 public interface AllowedOrigins {
     AllowedOrigins NONE = new AllowedOrigins() {
         @Override

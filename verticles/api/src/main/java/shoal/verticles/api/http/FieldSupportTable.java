@@ -17,7 +17,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What becomes of each field of a request. {@code api/fields.txt} has the entries, and explains them. */
+/** Says of each field of a request whether it is honoured, ignored or refused. {@code api/fields.txt} has the entries, and explains them. */
 public final class FieldSupportTable {
     public enum Verdict {
         HONOURED,

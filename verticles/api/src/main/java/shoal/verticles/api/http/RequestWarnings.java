@@ -9,8 +9,8 @@ import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * What one request asked for and did not get. It goes into the reply's body, because headers are lost when a request is forwarded. Most
- * clients do not show it, so the log tells each ignored field once. One thread at a time.
+ * The warnings of one request: what it asked for and did not get. It goes into the reply's body, because headers are lost when a
+ * request is forwarded. Most clients do not show it, so the log tells each ignored field once. One thread at a time.
  */
 public final class RequestWarnings {
     private static final Logger LOG = LoggerFactory.getLogger(RequestWarnings.class);

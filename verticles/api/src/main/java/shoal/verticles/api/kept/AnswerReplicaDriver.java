@@ -21,7 +21,7 @@ import shoal.codec.internal.kept.AnswerReplicaInput;
 import shoal.verticles.driver.EffectLoop;
 import shoal.verticles.driver.StateMachineDriver;
 
-/** Drives the {@link AnswerReplica} of each answer on the shelf. One event loop. */
+/** Drives the {@link AnswerReplica} of each kept answer in the store. One event loop. */
 final class AnswerReplicaDriver {
     /** So many finished answers go to a returning standby at a time. A day's would take all streams of its connection. */
     private static final int RESENT_AT_ONCE = 32;

@@ -14,7 +14,7 @@ import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
 
 /**
- * What the swarm's records say about those who ask for kept answers, and about the machines that may hold them.
+ * Who may ask for kept answers, and which machines may hold them, by the swarm's records.
  *
  * @param book null in a role's process
  * @param people likewise

@@ -37,7 +37,7 @@ import shoal.verticles.trace.Tracer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Resumable streams whose id the client chooses. They run until they end or are stopped, and are kept for a day. */
+/** The routes of kept answers: resumable streams whose id the client chooses. They run until they end or are stopped, and are kept for a day. */
 public final class KeptAnswerRoutes {
     static final String PATH = "/v1/shoal/streams/";
 

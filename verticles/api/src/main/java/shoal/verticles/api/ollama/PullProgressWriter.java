@@ -11,7 +11,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.progress.Progress;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The answer to a pull or a create: one line of JSON for each step, or only the last if the client wants no stream. */
+/** Writes the response to a pull or a create: one line of JSON for each step, or only the last if the client wants no stream. */
 final class PullProgressWriter {
     /** A step that stands still is told again this often, since clients and proxies end a stream that is silent for long. */
     private static final long REPEAT_NANOS = 10_000_000_000L;

@@ -10,7 +10,7 @@ import shoal.verticles.bus.Local;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** What text and chat completions share: the envelope, the usage, and {@code shoal}, which tells which nodes computed the answer. */
+/** The base of the writers of text and chat completions: the envelope, the usage, and {@code shoal}, which tells which nodes computed the answer. */
 abstract class CompletionWriter implements ResponseWriter {
     /**
      * @param functions whether a call has the form that goes with OpenAI's older {@code functions}

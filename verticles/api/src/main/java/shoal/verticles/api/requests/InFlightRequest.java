@@ -11,7 +11,7 @@ import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.Local;
 
-/** How far one request is, and the way to cancel it. It is open while its client waits or one of its jobs runs. One event loop. */
+/** One request in flight: its progress, and the way to cancel it. It is open while its client waits or one of its jobs runs. One event loop. */
 public final class InFlightRequest {
     final String id;
     final String user;

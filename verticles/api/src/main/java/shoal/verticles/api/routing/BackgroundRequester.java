@@ -18,7 +18,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** This machine asks for a streamed answer, for a client who may be gone. It gets the stream's events as objects. */
+/** A requester for a client who may be gone: this machine asks for the streamed answer itself. It gets the stream's events as objects. */
 public abstract non-sealed class BackgroundRequester extends Requester {
     private final String route;
     private final Promise<Optional<Throwable>> ended = Promise.promise();

@@ -36,7 +36,7 @@ import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.WakeRequest;
 import tools.jackson.databind.JsonNode;
 
-/** The way to other machines' coordinators, so that one address is enough for a client. One event loop. */
+/** The client of other machines' coordinators, so that one address is enough for a user. One event loop. */
 public final class CoordinatorProxyClient {
     static final long WATCH_MILLIS = 250;
 

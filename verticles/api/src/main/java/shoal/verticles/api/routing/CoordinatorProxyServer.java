@@ -39,8 +39,8 @@ import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
- * Takes what other machines of the cluster hand on. A job goes to its model's coordinator. An HTTP request goes to its HTTP server, so
- * that what is checked there is checked for it too. One event loop.
+ * Takes the jobs and HTTP requests that other machines of the cluster proxy to this one. A job goes to its model's coordinator. An
+ * HTTP request goes to its HTTP server, so that what is checked there is checked for it too. One event loop.
  */
 public final class CoordinatorProxyServer {
     /** Names the client, after a token that only this process knows. A request with this header is not forwarded again. */

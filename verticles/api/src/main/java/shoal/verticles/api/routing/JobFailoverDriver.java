@@ -19,7 +19,7 @@ import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.Local;
 import shoal.verticles.driver.StateMachineDriver;
 
-/** Drives an {@link AnswerOwner}: one job of this machine's client, at whichever coordinator leads. One event loop. */
+/** Drives an {@link AnswerOwner}, which keeps one job of this machine's client going at whichever coordinator leads. One event loop. */
 public final class JobFailoverDriver {
     /** A coordinator takes seconds to start, so the cluster state need not be read at each question. */
     private static final long DISCOVERY_PAUSE_NANOS = 1_000_000_000;

@@ -9,7 +9,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.peer.FrameStream;
 
-/** One request that another coordinator answers. */
+/** One HTTP request that is proxied to another coordinator. */
 final class ProxiedRequest {
     /** Where the other machine's response goes. */
     interface Sink {

@@ -8,7 +8,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 
-/** Has one question under way at a time. All who ask meanwhile share the next one, so nobody gets an answer from before they asked. One event loop. */
+/**
+ * Coalesces calls, so that one is in flight at a time. All who ask meanwhile share the next one, so nobody gets an answer from
+ * before they asked. One event loop.
+ */
 final class SingleFlight<T> {
     private final Supplier<Future<T>> question;
     private List<Promise<T>> next = new ArrayList<>();

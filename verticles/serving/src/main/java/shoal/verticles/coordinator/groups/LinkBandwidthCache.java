@@ -9,7 +9,10 @@ import shoal.codec.base.NodeId;
 import shoal.codec.group.LinkRates;
 import shoal.codec.member.Roster;
 
-/** The rates that one machine's coordinators have had measured. They outlast a model's load and a node's absence, but not its address. One event loop. */
+/**
+ * The links' bandwidths that one machine's coordinators have had measured. They outlast a model's load and a node's absence, but not
+ * its address. One event loop.
+ */
 public final class LinkBandwidthCache {
     final LinkRates rates = new LinkRates();
 

@@ -23,7 +23,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Has the nodes time the ways that groups would take. One event loop. */
+/** Has the nodes measure the links that tensor-parallel groups would use. One event loop. */
 final class LinkProber {
     private static final Logger LOG = LoggerFactory.getLogger(LinkProber.class);
     private static final Duration ANSWER = Duration.ofSeconds(5);

@@ -8,8 +8,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;
 
 /**
- * The groups that one machine's coordinators have ordered. A node takes each order as all that this machine wants of it, so it is told the
- * groups of every model. One event loop.
+ * The tensor-parallel groups that one machine's coordinators have ordered. A node takes each order as all that this machine wants of
+ * it, so it is told the groups of every model. One event loop.
  */
 public final class TensorParallelAssignments {
     private final Map<TensorParallelController, List<Assignment>> byCoordinator = new HashMap<>();

@@ -36,8 +36,8 @@ import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
- * Gives the stages of the serving pipeline their helpers. Groups lie on top of the placement and change nothing in it, so no request waits
- * for them. One event loop.
+ * Gives the stages of the serving pipeline their tensor-parallel helpers. Groups lie on top of the placement and change nothing in
+ * it, so no request waits for them. One event loop.
  */
 public final class TensorParallelController {
     private static final Logger LOG = LoggerFactory.getLogger(TensorParallelController.class);

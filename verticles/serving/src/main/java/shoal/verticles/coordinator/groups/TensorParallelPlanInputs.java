@@ -27,7 +27,7 @@ import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.placement.PlacementService;
 
 /**
- * What a coordinator knows at one moment that bears on groups. A worker turns it into the planner's question.
+ * What a coordinator knows at one moment that bears on tensor-parallel groups. A worker turns it into the planner's question.
  *
  * @param nodes those that take work, and the leaders
  * @param reports of the nodes that know groups

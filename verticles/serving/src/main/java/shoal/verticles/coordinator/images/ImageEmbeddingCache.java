@@ -12,7 +12,7 @@ import shoal.bridge.vision.Picture;
 import shoal.codec.command.CommandException;
 
 /**
- * The vectors of images, within a budget of memory. Those of running requests stay, since a stage that takes over needs them again.
+ * A cache of images' embeddings, within a budget of memory. Those of running requests stay, since a stage that takes over needs them again.
  * Others stay while there is room, since clients send an image again in every turn. One event loop.
  */
 final class ImageEmbeddingCache {

@@ -20,7 +20,7 @@ import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
 
-/** One image at the node with the first layers. If that node is lost, the one that takes its place starts again. One event loop. */
+/** The encoding of one image at the node with the first layers. If that node is lost, the one that takes its place starts again. One event loop. */
 final class RemoteImageEncoding {
     private static final long CHECK_MILLIS = 250;
 

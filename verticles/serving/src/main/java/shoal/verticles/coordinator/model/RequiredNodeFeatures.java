@@ -15,7 +15,7 @@ import shoal.codec.gguf.Overlay;
 import shoal.codec.wire.Overlays;
 
 /**
- * What a node's version of Shoal must know to compute a model.
+ * The features that a node's version of Shoal must have to compute a model.
  *
  * @param newerTypes whether it has tensor types that came with the list of families in a node's capabilities
  * @param abilities the tensor types and features that came later still, which a node lists with its families

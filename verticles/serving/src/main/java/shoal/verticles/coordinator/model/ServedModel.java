@@ -50,7 +50,7 @@ import shoal.codec.wire.SamplingValues;
 import shoal.verticles.bus.Local;
 
 /**
- * What a model's vocabulary file tells, or the header of one that is not split.
+ * The model that a coordinator serves, as its vocabulary file tells, or the header of one that is not split.
  *
  * @param chat null if the model has no chat template that can be read
  * @param gaps null if the model cannot fill in the middle

@@ -27,8 +27,8 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
- * Knows of every node whether it is there: a stream of beats to each, which waits for nothing else, and a TCP connection that breaks
- * when the node's process dies. One event loop.
+ * Detects failed nodes, by a stream of heartbeats to each, which waits for nothing else, and a TCP connection that breaks when the
+ * node's process dies. One event loop.
  */
 public final class HeartbeatMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(HeartbeatMonitor.class);

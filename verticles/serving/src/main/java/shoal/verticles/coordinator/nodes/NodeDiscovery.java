@@ -36,7 +36,7 @@ import shoal.verticles.coordinator.model.RequiredNodeFeatures;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.peer.PeerConnection;
 
-/** The nodes that could be given work: found in the DHT, or heard of when they say that they are up. One event loop. */
+/** Discovers the nodes that could be given work: in the DHT, or when they say that they are up. One event loop. */
 public final class NodeDiscovery {
     private static final Logger LOG = LoggerFactory.getLogger(NodeDiscovery.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);

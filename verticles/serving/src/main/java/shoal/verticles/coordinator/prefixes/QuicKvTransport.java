@@ -29,7 +29,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Carries the engines' questions about KV pages to the nodes, one stream each. One event loop. */
+/** Carries the engines' requests about KV pages to the nodes, one QUIC stream each. One event loop. */
 public final class QuicKvTransport {
     private final PeerNetwork peers;
     private final Profile profile;

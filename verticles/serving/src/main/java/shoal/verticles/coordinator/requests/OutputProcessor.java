@@ -26,7 +26,7 @@ import shoal.verticles.bus.Local;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 
-/** Turns one request's events into its client's terms: text, thoughts and tool calls. It ends the request at a stop text. One event loop. */
+/** Turns one request's tokens into its client's output: text, reasoning and tool calls. It ends the request at a stop text. One event loop. */
 final class OutputProcessor implements Consumer<RequestEvent> {
     private final long request = EngineDriver.newId();
     private final CoordinatorDriver driver;
