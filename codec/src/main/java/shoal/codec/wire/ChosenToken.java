@@ -20,7 +20,7 @@ public record ChosenToken(int id, float logProbability, List<TokenLogprob> top, 
 
     public void write(ByteWriter out) {
         FrameEncoder.putFloat(out.putVarint(id), logProbability);
-        FrameEncoder.putTop(out, top);
+        FrameFields.putTop(out, top);
         FrameEncoder.putFloat(out, state.mu());
     }
 
@@ -28,7 +28,7 @@ public record ChosenToken(int id, float logProbability, List<TokenLogprob> top, 
         return new ChosenToken(
                 (int) in.readVarint("token", 0, Integer.MAX_VALUE),
                 FrameDecoder.readFloat(in, "log probability"),
-                FrameDecoder.readTop(in),
+                FrameFields.readTop(in),
                 new SamplingState(FrameDecoder.readFloat(in, "mu")));
     }
 }

@@ -39,7 +39,7 @@ public record ProviderRecord(
     public byte[] toBytes() {
         var writer = new ByteWriter();
         writer.putHash(key);
-        FrameEncoder.putContact(writer, provider);
+        FrameFields.putContact(writer, provider);
         return writer.putSizedBytes(payload)
                 .putVarint(issuedAtSeconds)
                 .putVarint(expiresAtSeconds)
@@ -49,7 +49,7 @@ public record ProviderRecord(
     static ProviderRecord parse(byte[] bytes) {
         var cursor = new ByteCursor(bytes);
         Hash256 key = cursor.readHash("record key");
-        Contact provider = FrameDecoder.readContact(cursor);
+        Contact provider = FrameFields.readContact(cursor);
         byte[] payload = cursor.readSizedBytes("record payload", MAX_PAYLOAD_BYTES);
         long issued = cursor.readVarint("issued at", 0, MAX_SECONDS);
         long expires = cursor.readVarint("expires at", issued, issued + MAX_LIFETIME_SECONDS);

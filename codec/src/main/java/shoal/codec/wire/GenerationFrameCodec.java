@@ -1,0 +1,134 @@
+package shoal.codec.wire;
+
+import static shoal.codec.wire.FrameDecoder.readFloat;
+import static shoal.codec.wire.FrameDecoder.readList;
+import static shoal.codec.wire.FrameDecoder.readSampling;
+import static shoal.codec.wire.FrameDecoder.readSamplingValues;
+import static shoal.codec.wire.FrameEncoder.putFloat;
+import static shoal.codec.wire.FrameEncoder.putSampling;
+import static shoal.codec.wire.FrameEncoder.putSamplingValues;
+import static shoal.codec.wire.FrameFields.putStages;
+import static shoal.codec.wire.FrameFields.putTop;
+import static shoal.codec.wire.FrameFields.readStages;
+import static shoal.codec.wire.FrameFields.readStopReason;
+import static shoal.codec.wire.FrameFields.readStops;
+import static shoal.codec.wire.FrameFields.readTokens;
+import static shoal.codec.wire.FrameFields.readTop;
+
+import java.nio.ByteBuffer;
+import shoal.codec.base.ByteCursor;
+import shoal.codec.base.ByteWriter;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.Varint;
+
+/** Reads and writes the frames of a client's generation. */
+final class GenerationFrameCodec implements PayloadCodec {
+    static final GenerationFrameCodec INSTANCE = new GenerationFrameCodec();
+
+    private GenerationFrameCodec() {}
+
+    @Override
+    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+        return switch (type) {
+            case GENERATE -> {
+                String prompt = c.readText("prompt", Frame.Generate.MAX_PROMPT_BYTES);
+                int maxTokens = (int) c.readVarint("max tokens", 1, Frame.Generate.MAX_TOKENS);
+                Sampling sampling = readSampling(c);
+                yield new Frame.Generate(prompt, maxTokens, sampling, readStops(c));
+            }
+            case GENERATION_STARTED ->
+                new Frame.GenerationStarted(
+                        readTokens(c, "prompt tokens", Frame.Generate.MAX_PROMPT_BYTES), readStages(c));
+            case GENERATED_TOKEN ->
+                new Frame.GeneratedToken(
+                        (int) c.readVarint("token", 0, Integer.MAX_VALUE),
+                        c.readText("text", 32 * 1024),
+                        readFloat(c, "log probability"),
+                        readTop(c),
+                        readList(
+                                c,
+                                "tokens with bytes",
+                                1 + Sampling.MAX_LOGPROBS,
+                                1,
+                                () -> ByteBuffer.wrap(
+                                        c.readSizedBytes("bytes of a token", Frame.GeneratedToken.MAX_TOKEN_BYTES))));
+            case GENERATION_DONE ->
+                new Frame.GenerationDone(
+                        readStopReason(c),
+                        c.readText("text", 32 * 1024),
+                        c.readVarint("first token micros", 0, Varint.MAX),
+                        c.readVarint("total micros", 0, Varint.MAX),
+                        !protocol.allowsLaterFields() || c.remaining() == 0 || c.readUnsignedByte("inexact") != 1);
+            case ASK_PLAN -> new Frame.AskPlan((int) c.readVarint("sequences", 0, Frame.AskPlan.MAX_SEQUENCES + 1) - 1);
+            case PLAN -> new Frame.Plan(c.readText("plan", Frame.Plan.MAX_BYTES));
+            case ASK_SAMPLING -> new Frame.AskSampling();
+            case SAMPLING_DEFAULTS -> new Frame.SamplingDefaults(readSamplingValues(c));
+            case ASK_DUTY -> new Frame.AskDuty(c.remaining() < Hash256.SIZE_BYTES ? null : c.readHash("model"));
+            case ON_DUTY ->
+                new Frame.OnDuty(
+                        c.readHash("model"),
+                        Duty.values()[(int) c.readVarint("duty", 0, Duty.values().length - 1)],
+                        c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case RESUME -> new Frame.Resume(Progress.read(c));
+            case TOKEN_CONTEXT -> new Frame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
+            case ASK_WAITING -> new Frame.AskWaiting();
+            case WAITING -> new Frame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case WANT_RECEIPT -> new Frame.WantReceipt();
+            case RECEIPT -> new Frame.Receipt(c.readText("receipt", Frame.Receipt.MAX_BYTES));
+            default -> throw misplaced(type);
+        };
+    }
+
+    @Override
+    public void write(ByteWriter w, Frame frame) {
+        switch (frame) {
+            case Frame.Generate f -> {
+                w.putText(f.prompt()).putVarint(f.maxTokens());
+                putSampling(w, f.sampling());
+                w.putVarint(f.stop().size());
+                f.stop().forEach(w::putText);
+            }
+            case Frame.GenerationStarted f -> {
+                w.putVarint(f.promptTokens().size());
+                f.promptTokens().forEach(w::putVarint);
+                putStages(w, f.stages());
+            }
+            case Frame.GeneratedToken f -> {
+                w.putVarint(f.token()).putText(f.text());
+                putFloat(w, f.logProbability());
+                putTop(w, f.top());
+                w.putVarint(f.bytes().size());
+                f.bytes().forEach(each -> w.putVarint(each.remaining()).putBytes(each.duplicate()));
+            }
+            case Frame.GenerationDone f -> {
+                w.putByte(f.stopped().ordinal()).putText(f.text());
+                w.putVarint(f.firstTokenMicros()).putVarint(f.totalMicros());
+                if (!f.exact()) {
+                    w.putByte(1);
+                }
+            }
+            case Frame.AskPlan f -> w.putVarint(f.sequences() + 1);
+            case Frame.Plan f -> w.putText(f.json());
+            case Frame.AskSampling _ -> {}
+            case Frame.SamplingDefaults f -> putSamplingValues(w, f.recommended());
+            case Frame.AskWaiting _ -> {}
+            case Frame.AskDuty f -> {
+                if (f.model() != null) {
+                    w.putHash(f.model());
+                }
+            }
+            case Frame.OnDuty f ->
+                w.putHash(f.model()).putByte(f.duty().ordinal()).putText(f.reason());
+            case Frame.Resume f -> f.progress().write(w);
+            case Frame.TokenContext f -> {
+                f.provenance().write(w);
+                putFloat(w, f.state().mu());
+            }
+            case Frame.Waiting f -> w.putText(f.reason());
+            case Frame.WantReceipt _ -> {}
+            case Frame.Receipt f -> w.putText(f.json());
+            default -> throw misplaced(frame.type());
+        }
+    }
+
+}
