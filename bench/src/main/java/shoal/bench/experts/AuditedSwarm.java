@@ -17,7 +17,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.LocalSwarm;
@@ -93,10 +93,10 @@ final class AuditedSwarm implements AutoCloseable {
         return client.generate(running().peers().advertised(), request, _ -> {});
     }
 
-    Local.SwarmState state() {
+    StatusMessage.SwarmState state() {
         return running()
                 .bus()
-                .ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(true))
+                .ask(BusAddresses.SWARM_STATE, new StatusMessage.AskSwarm(true))
                 .toCompletionStage()
                 .toCompletableFuture()
                 .join();
@@ -109,7 +109,7 @@ final class AuditedSwarm implements AutoCloseable {
                     .verdictOf(node));
         }
         long until = System.nanoTime() + PATIENCE.toNanos();
-        for (Local.SwarmState state = state();
+        for (StatusMessage.SwarmState state = state();
                 !state.ready() || !state.audits().liars().isEmpty();
                 state = state()) {
             if (System.nanoTime() > until) {

@@ -14,7 +14,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
@@ -56,7 +56,7 @@ public final class WarmReceiver {
             for (String hash : Arrays.asList(arguments).subList(2, arguments.length)) {
                 first.set(0);
                 long start = System.nanoTime();
-                await(bus.ask(BusAddresses.FETCH, new Local.FetchFile(Hash256.parse(hash), hash, List.of())));
+                await(bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(Hash256.parse(hash), hash, List.of())));
                 long end = System.nanoTime();
                 System.out.printf(Locale.ROOT, "%.3f %.3f%n", (first.get() - start) / 1e6, (end - start) / 1e6);
             }

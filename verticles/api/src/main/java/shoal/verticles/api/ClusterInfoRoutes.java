@@ -11,7 +11,8 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.page.GroupJson;
 import shoal.verticles.api.page.MachineJson;
 import shoal.verticles.api.routing.ClusterStateView;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -27,15 +28,15 @@ final class ClusterInfoRoutes {
     private ClusterInfoRoutes() {}
 
     /** @throws ApiException for a number that is none */
-    static Local.AskPlan askPlan(RoutingContext request) {
+    static StatusMessage.AskPlan askPlan(RoutingContext request) {
         List<String> wish = request.queryParam("sequences");
         if (wish.isEmpty()) {
-            return new Local.AskPlan(null);
+            return new StatusMessage.AskPlan(null);
         }
         try {
             int sequences = Integer.parseInt(wish.getFirst());
             if (sequences >= 0 && sequences <= MAX_SEQUENCES) {
-                return new Local.AskPlan(sequences);
+                return new StatusMessage.AskPlan(sequences);
             }
         } catch (NumberFormatException noNumber) {
             // told below
@@ -44,7 +45,7 @@ final class ClusterInfoRoutes {
                 "sequences is '" + wish.getFirst() + "', allowed are 0.." + MAX_SEQUENCES + ", 0 for many");
     }
 
-    static ObjectNode nodes(Local.SwarmState state, ClusterStateView clusterView) {
+    static ObjectNode nodes(StatusMessage.SwarmState state, ClusterStateView clusterView) {
         ObjectNode all = JSON.createObjectNode()
                 .put("model", state.model())
                 .put("ready", state.ready())
@@ -53,7 +54,7 @@ final class ClusterInfoRoutes {
                 .put("waits_for_nodes", state.waitsForNodes())
                 .put("generations", state.generations());
         ArrayNode nodes = all.putArray("nodes");
-        for (Local.NodeState node : state.nodes()) {
+        for (StatusMessage.NodeState node : state.nodes()) {
             ObjectNode entry = nodes.addObject()
                     .put("id", node.node().toHex())
                     .put("pid", node.pid())
@@ -81,7 +82,7 @@ final class ClusterInfoRoutes {
         return all;
     }
 
-    private static void audits(ObjectNode json, Local.AuditState audits) {
+    private static void audits(ObjectNode json, ProofMessage.AuditState audits) {
         ArrayNode liars = json.put("percent", audits.percent())
                 .put("checkpoints", audits.checkpoints())
                 .put("confirmed", audits.confirmed())
@@ -100,12 +101,12 @@ final class ClusterInfoRoutes {
         audits.excluded().forEach(node -> excluded.add(node.toHex()));
     }
 
-    static ObjectNode plan(Local.PlanReply plan) {
+    static ObjectNode plan(StatusMessage.PlanReply plan) {
         return JSON.valueToTree(plan.report());
     }
 
     /** @throws ApiException for a field that is wrong */
-    static Local.AskProof askProof(ObjectNode body, String user) {
+    static ProofMessage.AskProof askProof(ObjectNode body, String user) {
         JsonNode prompt = body.path("prompt");
         JsonNode tokens = body.path("tokens");
         if (!prompt.isString()) {
@@ -117,10 +118,10 @@ final class ClusterInfoRoutes {
         if (tokens.asInt() < 1 || tokens.asInt() > MAX_PROOF_TOKENS) {
             throw ApiException.refused("tokens is " + tokens + ", allowed are 1.." + MAX_PROOF_TOKENS);
         }
-        return new Local.AskProof(prompt.asString(), tokens.asInt(), user);
+        return new ProofMessage.AskProof(prompt.asString(), tokens.asInt(), user);
     }
 
-    static ObjectNode proof(Local.Proof proof) {
+    static ObjectNode proof(ProofMessage.Proof proof) {
         ObjectNode json = JSON.createObjectNode()
                 .put("model", proof.model())
                 .put("model_root", proof.modelRoot().toHex())
@@ -128,7 +129,7 @@ final class ClusterInfoRoutes {
                 .put("cluster", proof.cluster());
         proof.bootstrap().forEach(json.putArray("bootstrap")::add);
         ArrayNode files = json.putArray("files");
-        for (Local.ProvenFile file : proof.files()) {
+        for (ProofMessage.ProvenFile file : proof.files()) {
             ObjectNode entry = files.addObject().put("name", file.name());
             entry.set("layers", layers(file.layers()));
             entry.put("pieces_root", file.piecesRoot().toHex())
@@ -138,7 +139,7 @@ final class ClusterInfoRoutes {
             file.nodes().forEach(node -> nodes.add(node.toHex()));
         }
         ArrayNode stages = json.putArray("stages");
-        for (Local.ProvenStage stage : proof.stages()) {
+        for (ProofMessage.ProvenStage stage : proof.stages()) {
             ObjectNode entry = stages.addObject().put("node", stage.node().toHex());
             entry.set("layers", layers(stage.layers()));
             entry.put("loaded", stage.loaded())
@@ -149,7 +150,7 @@ final class ClusterInfoRoutes {
                     .put("trouble", stage.trouble());
         }
         ArrayNode helpers = json.putArray("helpers");
-        for (Local.ProvenHelp helper : proof.helpers()) {
+        for (ProofMessage.ProvenHelp helper : proof.helpers()) {
             ObjectNode entry = helpers.addObject()
                     .put("node", helper.member().node().toHex())
                     .put("leader", helper.leader().toHex())

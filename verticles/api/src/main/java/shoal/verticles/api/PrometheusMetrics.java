@@ -8,7 +8,8 @@ import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import shoal.codec.expert.ExpertCounts;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
+import shoal.verticles.bus.StatusMessage;
 
 /** Writes a coordinator's view of its swarm in Prometheus' text format 0.0.4. */
 final class PrometheusMetrics {
@@ -16,11 +17,11 @@ final class PrometheusMetrics {
 
     private PrometheusMetrics() {}
 
-    static String text(Local.Work work) {
+    static String text(StatusMessage.Work work) {
         var text = new StringBuilder();
         swarm(text, work);
         head(text, "shoal_hop_seconds", "summary", "Latency that one network hop adds to a token");
-        for (Local.ModelWork model : work.models()) {
+        for (StatusMessage.ModelWork model : work.models()) {
             String name = escaped(model.model());
             line(text, "shoal_hop_seconds{model=\"%s\",quantile=\"0.5\"} %s", name, seconds(model.hopMedianMicros()));
             line(text, "shoal_hop_seconds{model=\"%s\",quantile=\"0.99\"} %s", name, seconds(model.hopSlowMicros()));
@@ -30,30 +31,30 @@ final class PrometheusMetrics {
         head(text, "shoal_stage_busy_seconds_total", "counter", "Time that a stage has computed");
         stages(text, work, "shoal_stage_busy_seconds_total", stage -> seconds(stage.busyMicros()));
         head(text, "shoal_stage_tokens_total", "counter", "Tokens that a stage has computed");
-        stages(text, work, "shoal_stage_tokens_total", Local.StageWork::tokens);
+        stages(text, work, "shoal_stage_tokens_total", StatusMessage.StageWork::tokens);
         head(text, "shoal_stage_batches_total", "counter", "Micro-batches that a stage has computed");
-        stages(text, work, "shoal_stage_batches_total", Local.StageWork::batches);
+        stages(text, work, "shoal_stage_batches_total", StatusMessage.StageWork::batches);
         head(text, "shoal_replayed_positions_total", "counter", "Positions sent once more to stages that took over");
-        models(text, work, "shoal_replayed_positions_total", Local.ModelWork::replayedPositions);
+        models(text, work, "shoal_replayed_positions_total", StatusMessage.ModelWork::replayedPositions);
         head(text, "shoal_copied_positions_total", "counter", "Positions of which stages that took over had copies");
-        models(text, work, "shoal_copied_positions_total", Local.ModelWork::copiedPositions);
+        models(text, work, "shoal_copied_positions_total", StatusMessage.ModelWork::copiedPositions);
         head(
                 text,
                 "shoal_drafted_tokens_total",
                 "counter",
                 "Draft tokens of speculative decoding that the stages have verified");
-        models(text, work, "shoal_drafted_tokens_total", Local.ModelWork::draftedTokens);
+        models(text, work, "shoal_drafted_tokens_total", StatusMessage.ModelWork::draftedTokens);
         head(text, "shoal_accepted_tokens_total", "counter", "Draft tokens that were accepted");
-        models(text, work, "shoal_accepted_tokens_total", Local.ModelWork::acceptedTokens);
+        models(text, work, "shoal_accepted_tokens_total", StatusMessage.ModelWork::acceptedTokens);
         experts(text, work);
         groups(text, work);
         audits(text, work.audits());
         return text.toString();
     }
 
-    private static void swarm(StringBuilder text, Local.Work work) {
+    private static void swarm(StringBuilder text, StatusMessage.Work work) {
         head(text, "shoal_coordinator_state", "gauge", "1 for the state that this coordinator is in, 0 for the others");
-        for (Local.Duty duty : Local.Duty.values()) {
+        for (StatusMessage.Duty duty : StatusMessage.Duty.values()) {
             line(
                     text,
                     "shoal_coordinator_state{state=\"%s\"} %d",
@@ -62,35 +63,35 @@ final class PrometheusMetrics {
         }
         head(text, "shoal_nodes", "gauge", "Nodes that this coordinator is in touch with");
         work.nodes().forEach((state, count) -> line(text, "shoal_nodes{state=\"%s\"} %d", state, count));
-        load(text, work, "shoal_generations_queued", "Generations that wait to be admitted", Local.ModelLoad::queued);
+        load(text, work, "shoal_generations_queued", "Generations that wait to be admitted", StatusMessage.ModelLoad::queued);
         load(
                 text,
                 work,
                 "shoal_kv_cache_pages_used",
                 "KV cache pages in use, with those of the prefix cache",
-                Local.ModelLoad::pagesUsed);
-        load(text, work, "shoal_kv_cache_pages", "KV cache pages of the smallest stage", Local.ModelLoad::pages);
+                StatusMessage.ModelLoad::pagesUsed);
+        load(text, work, "shoal_kv_cache_pages", "KV cache pages of the smallest stage", StatusMessage.ModelLoad::pages);
         load(
                 text,
                 work,
                 "shoal_cached_prompt_tokens_total",
                 "Prompt tokens that came from the prefix cache",
-                Local.ModelLoad::cachedTokens);
+                StatusMessage.ModelLoad::cachedTokens);
         load(
                 text,
                 work,
                 "shoal_failovers_total",
                 "Times that the pipeline in use lost a stage",
-                Local.ModelLoad::failovers);
+                StatusMessage.ModelLoad::failovers);
     }
 
     private static void load(
-            StringBuilder text, Local.Work work, String metric, String help, Function<Local.ModelLoad, Object> value) {
+            StringBuilder text, StatusMessage.Work work, String metric, String help, Function<StatusMessage.ModelLoad, Object> value) {
         head(text, metric, metric.endsWith("_total") ? "counter" : "gauge", help);
         models(text, work, metric, model -> value.apply(model.load()));
     }
 
-    private static void experts(StringBuilder text, Local.Work work) {
+    private static void experts(StringBuilder text, StatusMessage.Work work) {
         experts(text, work, "hits_total", "Uses of an expert that was in memory", ExpertCounts::hits);
         experts(text, work, "prefetch_hits_total", "Hits that a prefetch brought about", ExpertCounts::prefetchHits);
         experts(text, work, "late_total", "Uses of an expert that a prefetch was still bringing", ExpertCounts::late);
@@ -114,7 +115,7 @@ final class PrometheusMetrics {
     }
 
     private static void experts(
-            StringBuilder text, Local.Work work, String name, String help, Function<ExpertCounts, Object> value) {
+            StringBuilder text, StatusMessage.Work work, String name, String help, Function<ExpertCounts, Object> value) {
         String metric = "shoal_expert_" + name;
         if (work.models().stream()
                 .flatMap(model -> model.stages().stream())
@@ -128,10 +129,10 @@ final class PrometheusMetrics {
         }
     }
 
-    private static void groups(StringBuilder text, Local.Work work) {
-        var groups = new LinkedHashMap<String, Local.GroupState>();
-        for (Local.ModelWork model : work.models()) {
-            for (Local.StageWork stage : model.stages()) {
+    private static void groups(StringBuilder text, StatusMessage.Work work) {
+        var groups = new LinkedHashMap<String, StatusMessage.GroupState>();
+        for (StatusMessage.ModelWork model : work.models()) {
+            for (StatusMessage.StageWork stage : model.stages()) {
                 groups.put(
                         String.format(
                                 Locale.ROOT,
@@ -158,7 +159,7 @@ final class PrometheusMetrics {
                 groups,
                 "gain_ratio",
                 "A group's speed over its leader's own; 0 while it is not known",
-                Local.GroupState::gain);
+                StatusMessage.GroupState::gain);
         groups(
                 text,
                 groups,
@@ -171,39 +172,39 @@ final class PrometheusMetrics {
                 "exchange_seconds",
                 "Median time of a group's recent exchanges, with the wait for slower members",
                 group -> group.exchangeNanos() / 1e9);
-        members(text, groups, "share_ratio", "A member's share of each token", Local.GroupMember::share);
+        members(text, groups, "share_ratio", "A member's share of each token", StatusMessage.GroupMember::share);
         groups.values().removeIf(group -> group.members().size() == 1);
         members(
                 text,
                 groups,
                 "tokens_total",
                 "Tokens that a member had a share of since its group formed",
-                Local.GroupMember::tokens);
+                StatusMessage.GroupMember::tokens);
     }
 
     /** A stage without helpers counts as a group of one, so that its graphs have no gaps. */
-    private static Local.GroupState alone(Local.StageWork stage) {
-        var leader = new Local.GroupMember(stage.node(), Local.GroupMember.Part.LEADING, 1, 0, 0, "");
-        return new Local.GroupState(stage.layers(), List.of(leader), 0, 0, 0, 1);
+    private static StatusMessage.GroupState alone(StatusMessage.StageWork stage) {
+        var leader = new StatusMessage.GroupMember(stage.node(), StatusMessage.GroupMember.Part.LEADING, 1, 0, 0, "");
+        return new StatusMessage.GroupState(stage.layers(), List.of(leader), 0, 0, 0, 1);
     }
 
     /** @param groups by their labels */
     private static void groups(
             StringBuilder text,
-            Map<String, Local.GroupState> groups,
+            Map<String, StatusMessage.GroupState> groups,
             String name,
             String help,
-            Function<Local.GroupState, Object> value) {
+            Function<StatusMessage.GroupState, Object> value) {
         head(text, "shoal_group_" + name, "gauge", help);
         groups.forEach((labels, group) -> line(text, "shoal_group_%s{%s} %s", name, labels, value.apply(group)));
     }
 
     private static void members(
             StringBuilder text,
-            Map<String, Local.GroupState> groups,
+            Map<String, StatusMessage.GroupState> groups,
             String name,
             String help,
-            Function<Local.GroupMember, Object> value) {
+            Function<StatusMessage.GroupMember, Object> value) {
         head(text, "shoal_group_" + name, name.endsWith("_total") ? "counter" : "gauge", help);
         groups.forEach((labels, group) -> group.members()
                 .forEach(member -> line(
@@ -215,7 +216,7 @@ final class PrometheusMetrics {
                         value.apply(member))));
     }
 
-    private static void audits(StringBuilder text, Local.AuditState audits) {
+    private static void audits(StringBuilder text, ProofMessage.AuditState audits) {
         counter(
                 text,
                 "shoal_audit_checkpoints_total",
@@ -249,19 +250,19 @@ final class PrometheusMetrics {
     }
 
     private static void models(
-            StringBuilder text, Local.Work work, String metric, Function<Local.ModelWork, Object> value) {
-        for (Local.ModelWork model : work.models()) {
+            StringBuilder text, StatusMessage.Work work, String metric, Function<StatusMessage.ModelWork, Object> value) {
+        for (StatusMessage.ModelWork model : work.models()) {
             line(text, "%s{model=\"%s\"} %s", metric, escaped(model.model()), value.apply(model));
         }
     }
 
     private static void stages(
-            StringBuilder text, Local.Work work, String metric, Function<Local.StageWork, Object> value) {
-        for (Local.ModelWork model : work.models()) {
-            for (List<Local.StageWork> pipeline : Stream.concat(Stream.of(model.stages()), model.replicas().stream())
+            StringBuilder text, StatusMessage.Work work, String metric, Function<StatusMessage.StageWork, Object> value) {
+        for (StatusMessage.ModelWork model : work.models()) {
+            for (List<StatusMessage.StageWork> pipeline : Stream.concat(Stream.of(model.stages()), model.replicas().stream())
                     .toList()) {
                 int number = 0;
-                for (Local.StageWork stage : pipeline) {
+                for (StatusMessage.StageWork stage : pipeline) {
                     line(
                             text,
                             "%s{model=\"%s\",stage=\"%d\",node=\"%s\",layers=\"%s\"} %s",

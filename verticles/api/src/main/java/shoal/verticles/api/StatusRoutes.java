@@ -25,7 +25,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.proof.VerdictFolder;
 import tools.jackson.databind.node.ArrayNode;
@@ -76,7 +76,7 @@ record StatusRoutes(
     private void nodes(RoutingContext request) {
         atCoordinator(
                 request,
-                here -> here.ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(true))
+                here -> here.ask(BusAddresses.SWARM_STATE, new StatusMessage.AskSwarm(true))
                         .onSuccess(state -> JsonResponses.write(
                                 request,
                                 200,
@@ -86,7 +86,7 @@ record StatusRoutes(
     }
 
     /** A person's prompts are shown to that person alone. */
-    private ObjectNode withPrompts(ObjectNode json, Local.SwarmState state, RoutingContext request) {
+    private ObjectNode withPrompts(ObjectNode json, StatusMessage.SwarmState state, RoutingContext request) {
         ArrayNode prompts = json.putArray("prompts");
         String user = models.clusterView().user(request);
         state.prompts().stream()
@@ -144,7 +144,7 @@ record StatusRoutes(
     }
 
     private void plan(RoutingContext request) {
-        Local.AskPlan wish = ClusterInfoRoutes.askPlan(request);
+        StatusMessage.AskPlan wish = ClusterInfoRoutes.askPlan(request);
         atCoordinator(
                 request,
                 here -> here.ask(BusAddresses.PLAN, wish)
@@ -225,10 +225,10 @@ record StatusRoutes(
 
     private void metrics(RoutingContext request) {
         Future.all(bus.coordinators().stream()
-                        .map(each -> each.ask(BusAddresses.WORK, new Local.AskWork()))
+                        .map(each -> each.ask(BusAddresses.WORK, new StatusMessage.AskWork()))
                         .toList())
                 .map(all ->
-                        all.<Local.Work>list().stream().reduce(Local.Work::and).orElse(Local.Work.NONE))
+                        all.<StatusMessage.Work>list().stream().reduce(StatusMessage.Work::and).orElse(StatusMessage.Work.NONE))
                 .onFailure(request::fail)
                 .onSuccess(work -> request.response()
                         .putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

@@ -48,7 +48,8 @@ import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
@@ -69,7 +70,7 @@ final class ApiVerticleTest {
     private ApiVerticle api;
     private String url;
     private final CommandBus bus = CommandBus.install(vertx);
-    private final CompletableFuture<BusAddresses.Topic<Local.GenerationNews>> started = new CompletableFuture<>();
+    private final CompletableFuture<BusAddresses.Topic<JobMessage.GenerationNews>> started = new CompletableFuture<>();
 
     @BeforeEach
     void open() {
@@ -86,11 +87,11 @@ final class ApiVerticleTest {
                         "test",
                         QuicEndpoint.PROTOCOL)));
         var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
-        FixedClusterState.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
+        FixedClusterState.answer(bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started.complete(BusAddresses.generation(start.id()));
             return Future.succeededFuture(
-                    new Local.GenerationAccepted("m", new Local.Tokenized(List.of(1), _ -> new byte[0])));
+                    new JobMessage.GenerationAccepted("m", new JobMessage.Tokenized(List.of(1), _ -> new byte[0])));
         });
         api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, null, Duration.ofMillis(5));
         await(vertx.deployVerticle(api));
@@ -222,7 +223,7 @@ final class ApiVerticleTest {
         """)
     void aSilentStreamIsKeptAliveAndBreaksInItsOwnForm(String path, String sign, String error) throws Exception {
         String body =
-                afterSilence(path, "\"stream\": true", sign, new Local.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+                afterSilence(path, "\"stream\": true", sign, new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "gone"));
         String last = body.lines().filter(line -> line.contains("{")).toList().getLast();
         assertEquals(
                 "gone",
@@ -238,7 +239,7 @@ final class ApiVerticleTest {
                 "/v1/chat/completions",
                 "\"stream\": true, \"stream_options\": {\"resumable\": true}",
                 ": keep-alive",
-                new Local.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+                new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "gone"));
         assertEquals(
                 List.of("id: 0"),
                 body.lines().filter(line -> line.startsWith("id: ")).toList());
@@ -246,7 +247,7 @@ final class ApiVerticleTest {
 
     @Test
     void aSilentWholeAnswerIsPaddedAndStaysJson() throws Exception {
-        var ended = new Local.GenerationNews.Ended(
+        var ended = new JobMessage.GenerationNews.Ended(
                 List.of(new ReplyEvent.Text("late")), Frame.StopReason.EOS, null, 1, 0, 0, 0, List.of(), 0, true, null);
         assertEquals(
                 "late",
@@ -259,14 +260,14 @@ final class ApiVerticleTest {
     @Test
     void aPaddedAnswerStillTellsItsError() throws Exception {
         String body = afterSilence(
-                "/v1/messages", "\"stream\": false", "\n", new Local.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+                "/v1/messages", "\"stream\": false", "\n", new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "gone"));
         assertEquals(
                 "api_error",
                 JsonMapper.shared().readTree(body).at("/error/type").asString());
     }
 
     /** Reads until the sign of life, lets the generation end, and returns the whole body. */
-    private String afterSilence(String path, String fields, String sign, Local.GenerationNews end) throws Exception {
+    private String afterSilence(String path, String fields, String sign, JobMessage.GenerationNews end) throws Exception {
         String body = """
             {"prompt": "a", "input": "a", "messages": [{"role": "user", "content": "a"}],""" + fields + "}";
         HttpRequest request = HttpRequest.newBuilder(URI.create(url).resolve(path))

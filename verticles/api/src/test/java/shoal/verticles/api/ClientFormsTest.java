@@ -23,7 +23,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -58,7 +58,7 @@ final class ClientFormsTest {
     void noLimitIsToldApartFromNoneGivenWhichAPresetFills() {
         for (String lifted :
                 List.of(",'options':{'num_predict':-1}", ",'options':{'num_predict':-2}", ",'max_tokens':-1", "")) {
-            var start = (Local.StartGeneration)
+            var start = (JobMessage.StartGeneration)
                     ask("/api/chat", ASKED, lifted).asked().getFirst();
             assertEquals(lifted.isEmpty() ? 0 : Frame.Generate.MAX_TOKENS, start.maxTokens(), lifted);
         }
@@ -192,7 +192,7 @@ final class ClientFormsTest {
         """)
     void onlyAllowedToolsAreOffered(String route, String choice) {
         String tools = ",'tools':[{'type':'function','name':'f'},{'type':'function','name':'g'}]";
-        Local.Prompt.Chat chat = ask(route, ASKED, tools + ",'tool_choice':{'type':'allowed_tools'," + choice + "}")
+        JobMessage.Prompt.Chat chat = ask(route, ASKED, tools + ",'tool_choice':{'type':'allowed_tools'," + choice + "}")
                 .chat();
         assertEquals(List.of("g"), JsonMapper.shared().valueToTree(chat.tools()).findValuesAsString("name"));
         assertEquals(new ToolChoice(ToolChoice.Mode.REQUIRED, null, true), chat.toolChoice());
@@ -253,7 +253,7 @@ final class ClientFormsTest {
     @Test
     void minusOneTurnsTopKOff() {
         var start =
-                (Local.StartGeneration) ask(CHAT, ASKED, ",'top_k':-1").asked().getFirst();
+                (JobMessage.StartGeneration) ask(CHAT, ASKED, ",'top_k':-1").asked().getFirst();
         assertEquals(0, start.chosen().applyTo(start.sampling()).topK());
     }
 
@@ -261,7 +261,7 @@ final class ClientFormsTest {
     void ollamasDefaultsComeLastAndOnItsRoutesAlone() {
         var ofModel = new SamplingValues(Map.of(SamplingValues.Setting.TEMP, 0.6f));
         Function<Outcome, List<Number>> applied = outcome -> {
-            var start = (Local.StartGeneration) outcome.asked().getFirst();
+            var start = (JobMessage.StartGeneration) outcome.asked().getFirst();
             Sampling sampling = start.chosen().over(ofModel).applyTo(start.sampling());
             return List.of(start.sampling().temperature(), sampling.temperature(), sampling.topK(), sampling.topP());
         };

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.json.JsonMapper;
 
 /** One server reads each file once, however many tests send it. */
@@ -45,8 +45,8 @@ final class DocumentsTest {
 
     private static String first(Outcome outcome) {
         assertEquals(200, outcome.status(), outcome::body);
-        var chat = outcome.asked().getFirst() instanceof Local.Tokenize count
-                ? (Local.Prompt.Chat) count.prompt()
+        var chat = outcome.asked().getFirst() instanceof JobMessage.Tokenize count
+                ? (JobMessage.Prompt.Chat) count.prompt()
                 : outcome.chat();
         return JsonMapper.shared().valueToTree(chat.messages()).at("/0/content").asString();
     }

@@ -13,21 +13,21 @@ import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 
 /** The cluster state of a role whose coordinator is as a test says. Its swarm is private. */
 final class FixedClusterState {
     private FixedClusterState() {}
 
-    static void answer(CommandBus bus, NodeId self, Local.SwarmState state) {
+    static void answer(CommandBus bus, NodeId self, StatusMessage.SwarmState state) {
         answer(bus, self, () -> state, List::of);
     }
 
     static void answer(
-            CommandBus bus, NodeId self, Supplier<Local.SwarmState> states, Supplier<List<SwarmModel>> models) {
+            CommandBus bus, NodeId self, Supplier<StatusMessage.SwarmState> states, Supplier<List<SwarmModel>> models) {
         bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.succeededFuture(states.get()));
         bus.answerLocally(BusAddresses.CLUSTER_STATE, _ -> {
-            Local.SwarmState state = states.get();
+            StatusMessage.SwarmState state = states.get();
             var card = new CoordinatorCard(
                     self,
                     Objects.requireNonNullElse(state.model(), ""),

@@ -14,8 +14,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
-import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Local.Prompt.Gap.Excerpt;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.JobMessage.Prompt.Gap.Excerpt;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -34,9 +34,9 @@ final class InfillTest {
         server.close();
     }
 
-    private static Local.StartGeneration asked(Outcome outcome) {
+    private static JobMessage.StartGeneration asked(Outcome outcome) {
         assertEquals(200, outcome.status(), outcome::body);
-        return (Local.StartGeneration) outcome.asked().getFirst();
+        return (JobMessage.StartGeneration) outcome.asked().getFirst();
     }
 
     private static ObjectNode infill(String further) {
@@ -55,15 +55,15 @@ final class InfillTest {
                 "/infill; {'input_prefix':'a','input_suffix':'z','prompt':'b'}; ab; true"
             })
     void eachApiAsksForTheGap(String route, String body, String before, boolean mayBeCut) {
-        Local.StartGeneration start = asked(server.post(route, json(body)));
-        assertEquals(new Local.Prompt.Gap(before, "z", List.of()), start.prompt());
+        JobMessage.StartGeneration start = asked(server.post(route, json(body)));
+        assertEquals(new JobMessage.Prompt.Gap(before, "z", List.of()), start.prompt());
         assertEquals(mayBeCut, start.truncation() != null);
     }
 
     @Test
     void anEmptySuffixIsNoneAndTokensOrAnEchoTakeNone() {
         assertEquals(
-                new Local.Prompt.Text("a"),
+                new JobMessage.Prompt.Text("a"),
                 asked(server.post("/v1/completions", json("{'prompt':'a','suffix':''}")))
                         .prompt());
         for (String body : List.of("{'prompt':[1],'suffix':'z'}", "{'prompt':'a','suffix':'z','echo':true}")) {
@@ -79,7 +79,7 @@ final class InfillTest {
                 "/infill",
                 infill("{'input_extra':[{'filename':'f','text':'x','time':[1,2]}],'n_predict':0,'samplers':[]}"));
         assertEquals(
-                new Local.Prompt.Gap("a", "z", List.of(new Excerpt("f", "x"))),
+                new JobMessage.Prompt.Gap("a", "z", List.of(new Excerpt("f", "x"))),
                 asked(outcome).prompt());
         assertEquals(1, asked(outcome).maxTokens());
         assertEquals("", outcome.json().path("content").asString());

@@ -32,7 +32,8 @@ import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -48,7 +49,7 @@ import tools.jackson.databind.json.JsonMapper;
 final class NamesTest {
     private static final String FILE = "Small-1B.Q4_K_M.gguf";
     private static final String GIVEN = "hf.co/who/Small-1B-GGUF:Q4_K_M";
-    private static final Local.SwarmState READY = new Local.SwarmState(
+    private static final StatusMessage.SwarmState READY = new StatusMessage.SwarmState(
             FILE,
             new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion")),
             true,
@@ -62,8 +63,8 @@ final class NamesTest {
     private QuicEndpoint endpoint;
     private int port;
     private volatile Map<String, ModelPreset> presets;
-    private volatile Local.SwarmState state = READY;
-    private volatile Local.StartGeneration started;
+    private volatile StatusMessage.SwarmState state = READY;
+    private volatile JobMessage.StartGeneration started;
 
     private record Reply(int status, JsonNode body) {}
 
@@ -96,7 +97,7 @@ final class NamesTest {
                         .toList());
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started = start;
-            return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
+            return Future.succeededFuture(new JobMessage.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
         });
         var api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, null);
         vertx.deployVerticle(api).await();
@@ -232,7 +233,7 @@ final class NamesTest {
     void withoutARosterNoNameIsDeniedUntilTheModelIsFound() {
         presets = Map.of();
         assertEquals(404, show("other").status);
-        state = new Local.SwarmState(null, null, false, false, "no model yet", 0, List.of());
+        state = new StatusMessage.SwarmState(null, null, false, false, "no model yet", 0, List.of());
         assertEquals(503, show("other").status);
     }
 

@@ -20,7 +20,8 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
@@ -33,7 +34,7 @@ import tools.jackson.databind.json.JsonMapper;
 /** The real HTTP server before a coordinator that keeps what it is asked, and answers with one given event for each token. */
 final class ScriptedCoordinator implements AutoCloseable {
     /** @param asked what reached the coordinator */
-    record Outcome(int status, String body, List<Local> asked) {
+    record Outcome(int status, String body, List<JobMessage> asked) {
         JsonNode json() {
             return JsonMapper.shared().readTree(body);
         }
@@ -45,17 +46,17 @@ final class ScriptedCoordinator implements AutoCloseable {
                     .toList();
         }
 
-        Local.Prompt.Chat chat() {
-            return (Local.Prompt.Chat) ((Local.StartGeneration) asked.getFirst()).prompt();
+        JobMessage.Prompt.Chat chat() {
+            return (JobMessage.Prompt.Chat) ((JobMessage.StartGeneration) asked.getFirst()).prompt();
         }
     }
 
-    private static final Local.Tokenized PROMPT = new Local.Tokenized(List.of(1), _ -> new byte[0]);
+    private static final JobMessage.Tokenized PROMPT = new JobMessage.Tokenized(List.of(1), _ -> new byte[0]);
 
     private final Vertx vertx = Vertx.vertx();
     private final HttpClient http = vertx.createHttpClient();
     private final CommandBus bus = CommandBus.install(vertx);
-    private final List<Local> asked = new CopyOnWriteArrayList<>();
+    private final List<JobMessage> asked = new CopyOnWriteArrayList<>();
     private final QuicEndpoint endpoint;
     private final String url;
     private volatile List<ReplyEvent> reply = List.of();
@@ -77,29 +78,29 @@ final class ScriptedCoordinator implements AutoCloseable {
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
         var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
-        FixedClusterState.answer(bus, endpoint.nodeId(), new Local.SwarmState("m", facts, true, true, "", 0, List.of()));
+        FixedClusterState.answer(bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, this::generate);
-        bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new Local.InJournal(null)));
+        bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new JobMessage.InJournal(null)));
         bus.answerLocally(BusAddresses.TOKENIZE, wish -> {
             asked.add(wish);
             return Future.succeededFuture(PROMPT);
         });
         bus.answerLocally(BusAddresses.EMBED, wish -> {
             asked.add(wish);
-            return Future.succeededFuture(new Local.Embedded(List.of(new float[] {1, 2}), 1));
+            return Future.succeededFuture(new JobMessage.Embedded(List.of(new float[] {1, 2}), 1));
         });
         var api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, key).serving(people);
         vertx.deployVerticle(api).await();
         url = api.baseUrl().replace("/v1", "");
     }
 
-    private Future<Local.Admission> generate(Local.StartGeneration start) {
+    private Future<JobMessage.Admission> generate(JobMessage.StartGeneration start) {
         asked.add(start);
-        var logprob = new Local.Logprob(5, "é".getBytes(StandardCharsets.UTF_8), -1);
+        var logprob = new JobMessage.Logprob(5, "é".getBytes(StandardCharsets.UTF_8), -1);
         for (ReplyEvent event : reply) {
             bus.tell(
                     BusAddresses.generation(start.id()),
-                    new Local.GenerationNews.Piece(
+                    new JobMessage.GenerationNews.Piece(
                             List.of(event),
                             start.logprobs() ? List.of(logprob, logprob) : List.of(),
                             new ChosenToken(5, -1, List.of(), SamplingState.START),
@@ -108,9 +109,9 @@ final class ScriptedCoordinator implements AutoCloseable {
         }
         bus.tell(
                 BusAddresses.generation(start.id()),
-                new Local.GenerationNews.Ended(
+                new JobMessage.GenerationNews.Ended(
                         List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
-        return Future.succeededFuture(new Local.GenerationAccepted("m", PROMPT));
+        return Future.succeededFuture(new JobMessage.GenerationAccepted("m", PROMPT));
     }
 
     String url() {

@@ -18,7 +18,7 @@ import shoal.codec.command.Command;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.command.CommandVerticle;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -109,7 +109,7 @@ final class ComputePart {
                 (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
         for (StoredFile file : files.list()) {
             if (file.isWhole() && file.metainfo().name().equals(name)) {
-                stages.open(new Local.OpenStage(
+                stages.open(new StageMessage.OpenStage(
                         file.path(),
                         file.piecesRoot(),
                         file.metainfo().infoHash().hash(),

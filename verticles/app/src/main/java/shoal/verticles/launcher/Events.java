@@ -7,7 +7,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
@@ -41,7 +42,7 @@ final class Events {
                                 "size",
                                 progress.size(),
                                 "bytes",
-                                Local.Source.named(progress.bytesBySource()))));
+                                TransferMessage.Source.named(progress.bytesBySource()))));
         bus.listen(
                 BusAddresses.SWARM_READY,
                 ready -> emit(
@@ -114,7 +115,7 @@ final class Events {
         };
     }
 
-    private static List<Map<String, Object>> stages(List<Local.StageOf> stages) {
+    private static List<Map<String, Object>> stages(List<LifecycleMessage.StageOf> stages) {
         return stages.stream()
                 .map(stage -> Map.<String, Object>of(
                         "node",

@@ -30,7 +30,7 @@ import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.EnvelopeStreams;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -255,7 +255,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private void startParts(Running now, SavedRoutingTable table) throws IOException {
         CommandBus bus = now.bus();
         if (membership.role() == Role.NODE && now.store().list().isEmpty()) {
-            bus.tell(BusAddresses.MILESTONE, new Local.Reached(StartupMilestone.STARTED_EMPTY, "starts without shard files"));
+            bus.tell(BusAddresses.MILESTONE, new LifecycleMessage.Reached(StartupMilestone.STARTED_EMPTY, "starts without shard files"));
         }
         bus.listen(BusAddresses.SWARM_READY, news -> served.complete(news.model()));
         bus.listen(BusAddresses.DEVICE_LOST, gone -> fail(gone.message()));
@@ -465,7 +465,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
                 coordinators.close(); // They would keep it waiting where no other machine is left.
             }
             now.bus()
-                    .ask(BusAddresses.LEAVE, new Local.Leave())
+                    .ask(BusAddresses.LEAVE, new LifecycleMessage.Leave())
                     .toCompletionStage()
                     .toCompletableFuture()
                     .orTimeout(profile.cluster().drainSeconds() + DRAIN.toSeconds(), TimeUnit.SECONDS)

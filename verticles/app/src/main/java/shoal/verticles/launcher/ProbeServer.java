@@ -8,7 +8,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 
 /**
  * Answers the liveness and readiness probes of an orchestrator or load balancer. It starts last, so a rendezvous or node that answers has
@@ -52,8 +52,8 @@ final class ProbeServer extends VerticleBase {
     private Future<Boolean> isReady() {
         return role != Role.COORDINATOR
                 ? Future.succeededFuture(true)
-                : bus.ask(BusAddresses.WORK, new Local.AskWork())
-                        .map(work -> work.duty() != Local.Duty.NOT_READY)
+                : bus.ask(BusAddresses.WORK, new StatusMessage.AskWork())
+                        .map(work -> work.duty() != StatusMessage.Duty.NOT_READY)
                         .otherwise(false);
     }
 

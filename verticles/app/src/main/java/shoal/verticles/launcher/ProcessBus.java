@@ -17,7 +17,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.BusBridge;
 import shoal.verticles.bus.ClusteredEventBus;
 import shoal.verticles.bus.EnvelopeStreams;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -121,7 +121,7 @@ final class ProcessBus {
         process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
         quic.askForBus();
         quic.tellBusMembers(joined::members);
-        joined.onMemberLost(node -> process.bus().tell(BusAddresses.MEMBER_LOST, new Local.MemberLost(node)));
+        joined.onMemberLost(node -> process.bus().tell(BusAddresses.MEMBER_LOST, new LifecycleMessage.MemberLost(node)));
         if (!own.bind().isLoopbackAddress()) {
             LOG.info(
                     "others are told UDP {}, and TCP {} and {}",

@@ -21,7 +21,8 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.gpu.GpuDesk;
@@ -180,11 +181,11 @@ final class AdminHandler extends VerticleBase {
         if (!(book.models().list().find(model).map(ModelEntry::files).orElse(null) instanceof ModelFiles files)) {
             return Future.succeededFuture("");
         }
-        var wish = new Local.FetchFile(
+        var wish = new TransferMessage.FetchFile(
                 files.root(),
                 files.weights().name(),
                 List.of(),
-                new Local.Part.Header(),
+                new TransferMessage.Part.Header(),
                 files.weights().size(),
                 null);
         return node.bus()
@@ -224,7 +225,7 @@ final class AdminHandler extends VerticleBase {
         departure.begin();
         // Its own coordinators would keep it waiting where no other machine is left.
         return vertx.executeBlocking(Executors.callable(machine.coordinators()::close), false)
-                .transform(_ -> node.bus().ask(BusAddresses.LEAVE, new Local.Leave()))
+                .transform(_ -> node.bus().ask(BusAddresses.LEAVE, new LifecycleMessage.Leave()))
                 .transform(_ -> handOverRecords())
                 .transform(_ -> tellLeaving())
                 .map(true)

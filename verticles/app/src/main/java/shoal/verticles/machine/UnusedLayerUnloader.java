@@ -11,7 +11,7 @@ import shoal.codec.command.Command;
 import shoal.codec.residency.Runner;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 
 /**
  * Drops the layers of the models that have left the swarm's memory, whichever coordinator had them loaded. They stay while any coordinator
@@ -57,10 +57,10 @@ final class UnusedLayerUnloader {
     }
 
     private void sweep() {
-        bus.ask(BusAddresses.LOADED, new Local.AskLoaded()).onSuccess(this::sweep);
+        bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded()).onSuccess(this::sweep);
     }
 
-    private void sweep(Local.Loaded loaded) {
+    private void sweep(StageMessage.Loaded loaded) {
         var files = new HashMap<Hash256, String>();
         roots.forEach((file, root) -> {
             if (planned.contains(file)) {
@@ -73,7 +73,7 @@ final class UnusedLayerUnloader {
                 .collect(Collectors.toSet());
         before.stream().filter(root -> !used.contains(root)).forEach(root -> bus.tell(BusAddresses.UNLOADED, root));
         var now = new HashSet<String>();
-        for (Local.LoadedShard shard : loaded.shards()) {
+        for (StageMessage.LoadedShard shard : loaded.shards()) {
             Hash256 root = shard.piecesRoot();
             if (managed.contains(root) && shard.shardId() instanceof Integer id) {
                 now.add(files.getOrDefault(root, root.toShortHex()));

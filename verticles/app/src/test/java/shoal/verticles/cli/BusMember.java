@@ -16,7 +16,7 @@ import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.ClusteredEventBus;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.dht.DhtVerticle;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
@@ -77,7 +77,7 @@ final class BusMember implements AutoCloseable {
 
     /** Ids of the providers that the DHT knows for a key. */
     List<String> providers(Hash256 key) {
-        return await(bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(key))).records().stream()
+        return await(bus.ask(BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(key))).records().stream()
                 .map(SignedRecord::record)
                 .map(record -> record.provider().id().toHex())
                 .sorted()

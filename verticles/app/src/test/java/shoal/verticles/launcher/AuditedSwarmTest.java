@@ -37,7 +37,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.swarm.VerifyCommand;
 import shoal.verticles.client.GenerateClient;
@@ -242,7 +243,7 @@ class AuditedSwarmTest {
                         "--model",
                         SmallSwarm.MODEL.toString());
             }
-            Local.AuditState audits = audits(swarm);
+            ProofMessage.AuditState audits = audits(swarm);
             assertEquals(List.of(), audits.liars());
             assertEquals(0, audits.redos());
             assertTrue(audits.confirmed() > 2 * audits.checkpoints(), audits::toString);
@@ -379,9 +380,9 @@ class AuditedSwarmTest {
         output.set(ValueLayout.JAVA_BYTE, 0, (byte) (output.get(ValueLayout.JAVA_BYTE, 0) ^ 1));
     }
 
-    private static Local.AuditState audits(SmallSwarm swarm) throws Exception {
+    private static ProofMessage.AuditState audits(SmallSwarm swarm) throws Exception {
         return swarm.bus("coordinator")
-                .ask(BusAddresses.WORK, new Local.AskWork())
+                .ask(BusAddresses.WORK, new StatusMessage.AskWork())
                 .toCompletionStage()
                 .toCompletableFuture()
                 .get()

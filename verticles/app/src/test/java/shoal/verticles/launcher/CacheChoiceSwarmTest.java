@@ -15,7 +15,7 @@ import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 
 /** A swarm's nodes keep one type of KV cache, which follows what all of them can do. */
 @Timeout(300)
@@ -80,7 +80,7 @@ class CacheChoiceSwarmTest {
 
     private static void assertPlans(SmallSwarm swarm, String cache) {
         Object memory = swarm.bus("coordinator")
-                .ask(BusAddresses.PLAN, new Local.AskPlan(null))
+                .ask(BusAddresses.PLAN, new StatusMessage.AskPlan(null))
                 .await()
                 .report()
                 .get("memory");

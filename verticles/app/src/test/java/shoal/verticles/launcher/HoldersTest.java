@@ -45,7 +45,8 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -62,7 +63,7 @@ class HoldersTest {
     Path directory;
 
     private SmallSwarm swarm;
-    private final Map<String, Queue<Local.ExpertsPaged>> news = new ConcurrentHashMap<>();
+    private final Map<String, Queue<StageMessage.ExpertsPaged>> news = new ConcurrentHashMap<>();
 
     @BeforeEach
     void open() throws Exception {
@@ -89,15 +90,15 @@ class HoldersTest {
     }
 
     /** Waits until a node tells something of its experts that passes the test. */
-    private Local.ExpertsPaged await(String node, Predicate<Local.ExpertsPaged> test) throws InterruptedException {
-        var found = new LinkedBlockingQueue<Local.ExpertsPaged>();
+    private StageMessage.ExpertsPaged await(String node, Predicate<StageMessage.ExpertsPaged> test) throws InterruptedException {
+        var found = new LinkedBlockingQueue<StageMessage.ExpertsPaged>();
         var listener = swarm.running(node)
                 .bus()
                 .listen(
                         BusAddresses.EXPERTS_PAGED,
                         told -> Optional.of(told).filter(test).ifPresent(found::add));
         news.get(node).stream().filter(test).forEach(found::add);
-        Local.ExpertsPaged told = found.poll(60, TimeUnit.SECONDS);
+        StageMessage.ExpertsPaged told = found.poll(60, TimeUnit.SECONDS);
         listener.unregister();
         assertNotNull(
                 told,
@@ -124,12 +125,12 @@ class HoldersTest {
     /** Starts a holder whose experts are all damaged after they were verified. Its file is sparse, so the store does not watch it. */
     private void startLiar() throws Exception {
         node("liar", "compute.holdExperts=0-3");
-        var part = new Local.Part.Experts(new LayerRange(0, 7), ExpertShare.parse("0-3"));
+        var part = new TransferMessage.Part.Experts(new LayerRange(0, 7), ExpertShare.parse("0-3"));
         swarm.running("liar")
                 .bus()
                 .ask(
                         BusAddresses.FETCH,
-                        new Local.FetchFile(fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
+                        new TransferMessage.FetchFile(fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
                 .await();
         try (ModelFile model = ModelFile.open(MIXTURE);
                 FileChannel file = FileChannel.open(fileOf("liar").path(), StandardOpenOption.WRITE)) {
@@ -233,7 +234,7 @@ class HoldersTest {
         assertAnswers();
 
         swarm.running("runner").store().limit(0);
-        var whole = new CompletableFuture<Local.FileStored>();
+        var whole = new CompletableFuture<TransferMessage.FileStored>();
         swarm.running("runner").bus().listen(BusAddresses.FILE_STORED, whole::complete);
         whole.get(60, TimeUnit.SECONDS);
         assertAnswers();
@@ -258,7 +259,7 @@ class HoldersTest {
             assertTrue(System.nanoTime() < until);
             assertAnswers();
         } while (news.get("runner").stream().noneMatch(told -> told.counts().getOrDefault("computed", 0L) > 100));
-        for (Local.ExpertsPaged told : news.get("runner")) {
+        for (StageMessage.ExpertsPaged told : news.get("runner")) {
             assertTrue((told.map().getFirst() + told.map().getLast()).matches("[.oHDd]+"), told::toString);
         }
         swarm.assertAnswers(48, Sampling.GREEDY, () -> swarm.end("holder"));
@@ -273,7 +274,7 @@ class HoldersTest {
         Hash256 root = fileOf("rendezvous").piecesRoot();
         swarm.running("runner")
                 .bus()
-                .ask(BusAddresses.FETCH, new Local.FetchFile(root, "stories.gguf", List.of()))
+                .ask(BusAddresses.FETCH, new TransferMessage.FetchFile(root, "stories.gguf", List.of()))
                 .await();
         swarm.running("liar")
                 .bus()

@@ -43,7 +43,7 @@ import shoal.codec.serving.Users;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
@@ -154,7 +154,7 @@ class KeptPrefixSwarmTest {
                         .filter(user -> coordinator
                                         .running()
                                         .bus()
-                                        .ask(BusAddresses.JOURNAL, new Local.AskJournal(id, user))
+                                        .ask(BusAddresses.JOURNAL, new JobMessage.AskJournal(id, user))
                                         .await()
                                         .begun()
                                 != null)

@@ -25,7 +25,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.sending.FileResponses;
 import shoal.verticles.store.ShardStore;
@@ -85,7 +85,7 @@ public final class FileServerVerticle extends VerticleBase {
         connection.closeHandler(_ -> {
             if (connections.merge(client, -1, Integer::sum) == 0) {
                 connections.remove(client);
-                bus.tell(BusAddresses.UPLOAD_LEFT, new Local.UploadLeft(client));
+                bus.tell(BusAddresses.UPLOAD_LEFT, new TransferMessage.UploadLeft(client));
             }
         });
     }

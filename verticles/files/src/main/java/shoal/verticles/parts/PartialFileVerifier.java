@@ -4,7 +4,7 @@ import java.io.IOException;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.swarm.Bitfield;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -21,14 +21,14 @@ public final class PartialFileVerifier {
      *
      * @return the file without the pieces that were found damaged
      */
-    public static StoredFile beforeUse(ShardStore store, Hash256 root, Local.Part part) throws IOException {
+    public static StoredFile beforeUse(ShardStore store, Hash256 root, TransferMessage.Part part) throws IOException {
         PieceVerifier integrity = store.integrity();
-        Local.Part checked = withAllThatIsRead(part);
-        while (!(part instanceof Local.Part.Metadata)) {
+        TransferMessage.Part checked = withAllThatIsRead(part);
+        while (!(part instanceof TransferMessage.Part.Metadata)) {
             StoredFile trusted = integrity.checked(root);
             RequiredPieces.Need need;
             try {
-                need = RequiredPieces.of(trusted, trusted.metainfo().isProvisional() ? new Local.Part.Whole() : checked);
+                need = RequiredPieces.of(trusted, trusted.metainfo().isProvisional() ? new TransferMessage.Part.Whole() : checked);
             } catch (MalformedException asItsHashesSay) {
                 break; // The part's reader tells what is wrong with the file.
             }
@@ -56,14 +56,14 @@ public final class PartialFileVerifier {
     }
 
     /** A stage that asks only for its trunk also reads the experts that are here. */
-    private static Local.Part withAllThatIsRead(Local.Part part) {
-        return part instanceof Local.Part.Trunk(var layers) ? new Local.Part.Layers(layers) : part;
+    private static TransferMessage.Part withAllThatIsRead(TransferMessage.Part part) {
+        return part instanceof TransferMessage.Part.Trunk(var layers) ? new TransferMessage.Part.Layers(layers) : part;
     }
 
-    private static boolean isWeights(Local.Part part) {
+    private static boolean isWeights(TransferMessage.Part part) {
         return switch (part) {
-            case Local.Part.Layers _, Local.Part.Trunk _, Local.Part.Experts _, Local.Part.Ranges _ -> true;
-            case Local.Part.Whole _, Local.Part.Rest _, Local.Part.Header _, Local.Part.Metadata _ -> false;
+            case TransferMessage.Part.Layers _, TransferMessage.Part.Trunk _, TransferMessage.Part.Experts _, TransferMessage.Part.Ranges _ -> true;
+            case TransferMessage.Part.Whole _, TransferMessage.Part.Rest _, TransferMessage.Part.Header _, TransferMessage.Part.Metadata _ -> false;
         };
     }
 }

@@ -15,7 +15,7 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.LayerBytes;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -32,27 +32,27 @@ public final class RequiredPieces {
     public record Need(Bitfield pieces, boolean isLast) {}
 
     /** @throws MalformedException if it is no model, or lacks the layers */
-    public static Need of(StoredFile file, Local.Part part) throws IOException {
+    public static Need of(StoredFile file, TransferMessage.Part part) throws IOException {
         Pieces pieces = file.metainfo().pieces();
         return switch (part) {
-            case Local.Part.Whole _, Local.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
-            case Local.Part.Metadata() -> new Need(Bitfield.none(pieces.count()), true);
-            case Local.Part.Ranges(var ranges) -> new Need(StoredFile.covering(pieces, ranges), true);
-            case Local.Part.Header() -> ofModel(file, pieces, model -> List.of(LayerBytes.header(model)));
-            case Local.Part.Layers(var layers) ->
+            case TransferMessage.Part.Whole _, TransferMessage.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
+            case TransferMessage.Part.Metadata() -> new Need(Bitfield.none(pieces.count()), true);
+            case TransferMessage.Part.Ranges(var ranges) -> new Need(StoredFile.covering(pieces, ranges), true);
+            case TransferMessage.Part.Header() -> ofModel(file, pieces, model -> List.of(LayerBytes.header(model)));
+            case TransferMessage.Part.Layers(var layers) ->
                 ofModel(file, pieces, model -> LayerBytes.of(model, pieces.length(), layers));
-            case Local.Part.Trunk(var layers) ->
+            case TransferMessage.Part.Trunk(var layers) ->
                 ofModel(file, pieces, model -> ExpertRegistry.of(model).rangesWith(ExpertShare.NONE, layers));
-            case Local.Part.Experts(var layers, var share) ->
+            case TransferMessage.Part.Experts(var layers, var share) ->
                 ofModel(file, pieces, model -> ExpertRegistry.of(model).rangesWith(share, layers));
         };
     }
 
     /** As {@link #of}, but a whole file begins with its header too, which tells where another version's tensors belong. */
-    public static Need headerFirst(StoredFile file, Local.Part part) throws IOException {
-        if (part instanceof Local.Part.Whole && !file.isWhole()) {
+    public static Need headerFirst(StoredFile file, TransferMessage.Part part) throws IOException {
+        if (part instanceof TransferMessage.Part.Whole && !file.isWhole()) {
             try {
-                Need header = of(file, new Local.Part.Header());
+                Need header = of(file, new TransferMessage.Part.Header());
                 if (!header.isLast && !header.pieces.isFull()) {
                     return header;
                 }

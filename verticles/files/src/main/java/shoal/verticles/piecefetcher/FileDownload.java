@@ -33,7 +33,9 @@ import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.parts.PartialFileVerifier;
@@ -83,10 +85,10 @@ final class FileDownload implements DownloadSourceList.Listener {
     private final Vertx vertx;
     private final ShardStore store;
     private final CommandBus bus;
-    private final Local.FetchFile wanted;
+    private final TransferMessage.FetchFile wanted;
     private final Settings settings;
     private final BiFunction<Metainfo, FileDownload, @Nullable FileDownload> claim;
-    private final Promise<Local.FileFetched> done = Promise.promise();
+    private final Promise<TransferMessage.FileFetched> done = Promise.promise();
     private final DownloadSourceList sources;
     private final Set<StartupMilestone> reached = EnumSet.noneOf(StartupMilestone.class);
     private long startNanos = StateMachineDriver.nowNanos();
@@ -143,7 +145,7 @@ final class FileDownload implements DownloadSourceList.Listener {
             PeerNetwork endpoint,
             ShardStore store,
             CommandBus bus,
-            Local.FetchFile wanted,
+            TransferMessage.FetchFile wanted,
             Settings settings,
             BiFunction<Metainfo, FileDownload, @Nullable FileDownload> claim,
             Runnable changed) {
@@ -160,7 +162,7 @@ final class FileDownload implements DownloadSourceList.Listener {
         localFileFinder = new LocalFileFinder(store, settings.lookIn, settings.otherFiles);
     }
 
-    Future<Local.FileFetched> result() {
+    Future<TransferMessage.FileFetched> result() {
         return done.future();
     }
 
@@ -169,24 +171,24 @@ final class FileDownload implements DownloadSourceList.Listener {
         Metainfo known = file.metainfo();
         tellWhole(known);
         over = true;
-        done.tryComplete(new Local.FileFetched(
-                known.piecesRoot(), file.path(), known.length(), Map.of(Local.Source.LOCAL, known.length())));
+        done.tryComplete(new TransferMessage.FileFetched(
+                known.piecesRoot(), file.path(), known.length(), Map.of(TransferMessage.Source.LOCAL, known.length())));
     }
 
     private void tellWhole(Metainfo known) {
         bus.tell(
                 BusAddresses.FETCH_PROGRESS,
-                new Local.FetchProgress(
+                new TransferMessage.FetchProgress(
                         known.piecesRoot(),
                         known.name(),
                         known.length(),
                         known.length(),
                         0,
-                        Map.of(Local.Source.LOCAL, known.length())));
+                        Map.of(TransferMessage.Source.LOCAL, known.length())));
     }
 
     /** How much of the file is asked for. */
-    Local.Part part() {
+    TransferMessage.Part part() {
         return wanted.part();
     }
 
@@ -212,7 +214,7 @@ final class FileDownload implements DownloadSourceList.Listener {
     }
 
     /** Serves another request for the same part too, and becomes as urgent as that. */
-    void share(Local.FetchFile other) {
+    void share(TransferMessage.FetchFile other) {
         mayRelay |= other.mayRelay();
         other.hints().forEach(sources::add);
         if (other.urgency().isBefore(urgency())) {
@@ -221,14 +223,14 @@ final class FileDownload implements DownloadSourceList.Listener {
             changed.run();
         }
         if (begun && metainfo != null) {
-            bus.tell(BusAddresses.FETCH_BEGUN, new Local.FetchBegun(other.hash(), metainfo.piecesRoot()));
+            bus.tell(BusAddresses.FETCH_BEGUN, new TransferMessage.FetchBegun(other.hash(), metainfo.piecesRoot()));
         }
     }
 
     /** Another part of its file waits for its end, which comes at once if that part goes first. */
-    void giveWayTo(Local.FetchFile other) {
+    void giveWayTo(TransferMessage.FetchFile other) {
         isAwaited = true;
-        if (other.urgency().isBefore(urgency()) || other.urgency() == urgency() && part() instanceof Local.Part.Rest) {
+        if (other.urgency().isBefore(urgency()) || other.urgency() == urgency() && part() instanceof TransferMessage.Part.Rest) {
             giveWay(1);
         }
     }
@@ -302,7 +304,7 @@ final class FileDownload implements DownloadSourceList.Listener {
      * waits for pieces under the true hash.
      */
     void described(Metainfo file) {
-        if (over || metainfo != null || file.isProvisional() && !(part() instanceof Local.Part.Metadata)) {
+        if (over || metainfo != null || file.isProvisional() && !(part() instanceof TransferMessage.Part.Metadata)) {
             return;
         }
         described = file;
@@ -351,7 +353,7 @@ final class FileDownload implements DownloadSourceList.Listener {
         Metainfo known = metainfo;
         if (foreign != null && known != null) {
             foreign.end();
-            bus.tell(BusAddresses.FETCH_CLOSED, new Local.FetchClosed(known.piecesRoot(), foreign, confirmed));
+            bus.tell(BusAddresses.FETCH_CLOSED, new TransferMessage.FetchClosed(known.piecesRoot(), foreign, confirmed));
         }
         if (hold != null) { // A worker may be about to take it.
             hold.compose(root -> vertx.executeBlocking(
@@ -431,7 +433,7 @@ final class FileDownload implements DownloadSourceList.Listener {
         }
         looking = true;
         Hash256 key = metainfo == null ? wanted.hash() : metainfo.piecesRoot();
-        bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(key)).onComplete(result -> {
+        bus.ask(BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(key)).onComplete(result -> {
             looking = false;
             if (over) {
                 return;
@@ -746,9 +748,9 @@ final class FileDownload implements DownloadSourceList.Listener {
                 settings.limit,
                 new Pieces());
         transfer.rank(precedence);
-        if (!(part() instanceof Local.Part.Metadata) && !isLoan()) {
+        if (!(part() instanceof TransferMessage.Part.Metadata) && !isLoan()) {
             foreign = new TorrentPeerSet(vertx.getOrCreateContext(), transfer, sources, settings, begun.metainfo());
-            bus.tell(BusAddresses.FETCH_OPENED, new Local.FetchOpened(begun.metainfo(), foreign));
+            bus.tell(BusAddresses.FETCH_OPENED, new TransferMessage.FetchOpened(begun.metainfo(), foreign));
         }
         next(begun);
     }
@@ -773,7 +775,7 @@ final class FileDownload implements DownloadSourceList.Listener {
             }
             local = Objects.requireNonNull(local).or(step.found).and(step.now.verified());
             lastPart = step.need.isLast();
-            completesModel = part() instanceof Local.Part.Layers
+            completesModel = part() instanceof TransferMessage.Part.Layers
                     && step.need
                                     .pieces()
                                     .or(step.now.verified())
@@ -786,9 +788,9 @@ final class FileDownload implements DownloadSourceList.Listener {
             });
             if (!begun) {
                 begun = true;
-                bus.tell(BusAddresses.FETCH_BEGUN, new Local.FetchBegun(wanted.hash(), here.piecesRoot()));
+                bus.tell(BusAddresses.FETCH_BEGUN, new TransferMessage.FetchBegun(wanted.hash(), here.piecesRoot()));
             }
-            boolean tells = lastPart && !(part() instanceof Local.Part.Metadata);
+            boolean tells = lastPart && !(part() instanceof TransferMessage.Part.Metadata);
             Objects.requireNonNull(transfer).want(step.need.pieces(), step.now.verified(), local, tells);
             look();
             sources.forEach(this::askOn);
@@ -799,12 +801,12 @@ final class FileDownload implements DownloadSourceList.Listener {
         PartialFileVerifier.beforeUse(store, stored.piecesRoot(), part());
         StoredFile here = store.begin(stored.metainfo(), 0); // A damaged file can be written to again after this.
         Bitfield none = Bitfield.none(here.verified().size());
-        if (part() instanceof Local.Part.Metadata) {
+        if (part() instanceof TransferMessage.Part.Metadata) {
             return new Step(RequiredPieces.of(here, part()), here, none);
         }
         if (here.metainfo().isProvisional()) { // Only the whole file can be confirmed.
             store.begin(here.metainfo());
-            return new Step(RequiredPieces.of(here, new Local.Part.Whole()), here, none);
+            return new Step(RequiredPieces.of(here, new TransferMessage.Part.Whole()), here, none);
         }
         List<Path> versions = localFileFinder.otherVersions(here.metainfo());
         RequiredPieces.Need need = versions.isEmpty() ? RequiredPieces.of(here, part()) : RequiredPieces.headerFirst(here, part());
@@ -821,7 +823,7 @@ final class FileDownload implements DownloadSourceList.Listener {
         }
         Bitfield found = now.verified().minus(here.verified());
         for (int piece = found.nextSet(0); piece >= 0; piece = found.nextSet(piece + 1)) {
-            bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(now.piecesRoot(), piece, 1));
+            bus.tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(now.piecesRoot(), piece, 1));
         }
         return new Step(need, now, found);
     }
@@ -898,10 +900,10 @@ final class FileDownload implements DownloadSourceList.Listener {
                     if (file.isWhole()) {
                         bus.tell(
                                 BusAddresses.FILE_STORED,
-                                new Local.FileStored(
+                                new TransferMessage.FileStored(
                                         known.piecesRoot(), known.infoHash().hash(), known.name(), known.length()));
                     }
-                    done.tryComplete(new Local.FileFetched(
+                    done.tryComplete(new TransferMessage.FileFetched(
                             known.piecesRoot(),
                             file.path(),
                             file.isWhole() ? known.length() : pieces.wantedBytes(),
@@ -912,7 +914,7 @@ final class FileDownload implements DownloadSourceList.Listener {
     private StoredFile settle(Hash256 root) throws IOException {
         StoredFile file = store.settle(root);
         Metainfo.Provisional provisional = file.metainfo().provisional();
-        if (provisional == null || part() instanceof Local.Part.Metadata) {
+        if (provisional == null || part() instanceof TransferMessage.Part.Metadata) {
             return file;
         }
         StoredFile whole = V1TorrentUpgrade.confirm(store, file);
@@ -927,7 +929,7 @@ final class FileDownload implements DownloadSourceList.Listener {
 
     private void reach(StartupMilestone milestone, String text) {
         if (reached.add(milestone)) {
-            bus.tell(BusAddresses.MILESTONE, new Local.Reached(milestone, text));
+            bus.tell(BusAddresses.MILESTONE, new LifecycleMessage.Reached(milestone, text));
         }
     }
 }

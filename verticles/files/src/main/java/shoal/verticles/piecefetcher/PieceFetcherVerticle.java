@@ -30,7 +30,7 @@ import shoal.codec.swarm.RateLimit;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
@@ -58,7 +58,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final Map<Hash256, FileDownload> running = new HashMap<>();
 
     /** The requests that have no answer yet. Two that are equal are still two. */
-    private final Map<Local.FetchFile, Promise<Local.FileFetched>> requests = new IdentityHashMap<>();
+    private final Map<TransferMessage.FetchFile, Promise<TransferMessage.FileFetched>> requests = new IdentityHashMap<>();
 
     private final FileDownload.Settings settings;
     private final TransferPriorityGossip work;
@@ -186,11 +186,11 @@ public final class PieceFetcherVerticle extends VerticleBase {
         work.does(own);
     }
 
-    private Future<Local.FileFetched> answer(Local.FetchFile wanted) {
-        if (requests.get(wanted) instanceof Promise<Local.FileFetched> asked) {
+    private Future<TransferMessage.FileFetched> answer(TransferMessage.FetchFile wanted) {
+        if (requests.get(wanted) instanceof Promise<TransferMessage.FileFetched> asked) {
             return asked.future();
         }
-        Promise<Local.FileFetched> answer = Promise.promise();
+        Promise<TransferMessage.FileFetched> answer = Promise.promise();
         requests.put(wanted, answer);
         fetch(wanted)
                 .onComplete(_ -> requests.remove(wanted, answer))
@@ -199,8 +199,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
         return answer.future();
     }
 
-    private void withdraw(Local.FetchFile wanted) {
-        Promise<Local.FileFetched> answer = requests.remove(wanted);
+    private void withdraw(TransferMessage.FetchFile wanted) {
+        Promise<TransferMessage.FileFetched> answer = requests.remove(wanted);
         if (answer == null) {
             return;
         }
@@ -210,11 +210,11 @@ public final class PieceFetcherVerticle extends VerticleBase {
         answer.fail(withdrawn(wanted));
     }
 
-    private static IllegalStateException withdrawn(Local.FetchFile wanted) {
+    private static IllegalStateException withdrawn(TransferMessage.FetchFile wanted) {
         return new IllegalStateException(wanted.name() + ": the request was withdrawn");
     }
 
-    private Future<Local.FileFetched> fetch(Local.FetchFile wanted) {
+    private Future<TransferMessage.FileFetched> fetch(TransferMessage.FetchFile wanted) {
         FileDownload other = running.get(wanted.hash());
         if (other == null || other.part().equals(wanted.part())) {
             return inTurn(wanted);
@@ -225,7 +225,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
                 .compose(here -> here.map(Future::succeededFuture).orElseGet(() -> inTurn(wanted)));
     }
 
-    private Future<Local.FileFetched> inTurn(Local.FetchFile wanted) {
+    private Future<TransferMessage.FileFetched> inTurn(TransferMessage.FetchFile wanted) {
         if (!requests.containsKey(wanted)) {
             return Future.failedFuture(withdrawn(wanted));
         }
@@ -258,7 +258,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         return outcome(fetch, wanted);
     }
 
-    private Future<Local.FileFetched> outcome(FileDownload fetch, Local.FetchFile wanted) {
+    private Future<TransferMessage.FileFetched> outcome(FileDownload fetch, TransferMessage.FetchFile wanted) {
         return fetch.result()
                 .recover(failure -> failure instanceof FileDownload.GaveWay later
                         ? vertx.timer(later.pauseMillis).compose(_ -> inTurn(wanted))
@@ -266,8 +266,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
     }
 
     /** It runs on a worker. */
-    private Optional<Local.FileFetched> partInStore(Local.FetchFile wanted) throws IOException {
-        if (wanted.part() instanceof Local.Part.Metadata
+    private Optional<TransferMessage.FileFetched> partInStore(TransferMessage.FetchFile wanted) throws IOException {
+        if (wanted.part() instanceof TransferMessage.Part.Metadata
                 || store.find(wanted.hash())
                         .filter(file -> !file.isWhole()
                                 && !file.metainfo().isProvisional()
@@ -280,16 +280,16 @@ public final class PieceFetcherVerticle extends VerticleBase {
         long size = need.pieces().sizeIn(file.metainfo().pieces());
         return need.isLast() && file.verified().containsAll(need.pieces())
                 ? Optional.of(
-                        new Local.FileFetched(file.piecesRoot(), file.path(), size, Map.of(Local.Source.LOCAL, size)))
+                        new TransferMessage.FileFetched(file.piecesRoot(), file.path(), size, Map.of(TransferMessage.Source.LOCAL, size)))
                 : Optional.empty();
     }
 
     /**
      * Looks the hash up in the store, ignoring a complete file that has since changed or vanished. It runs on a worker.
      */
-    private Optional<StoredFile> inStore(Local.FetchFile wanted) throws IOException {
-        List<ByteRange> ranges = wanted.part() instanceof Local.Part.Ranges(List<ByteRange> some) ? some : List.of();
-        if ((wanted.part() instanceof Local.Part.Header || !ranges.isEmpty())
+    private Optional<StoredFile> inStore(TransferMessage.FetchFile wanted) throws IOException {
+        List<ByteRange> ranges = wanted.part() instanceof TransferMessage.Part.Ranges(List<ByteRange> some) ? some : List.of();
+        if ((wanted.part() instanceof TransferMessage.Part.Header || !ranges.isEmpty())
                 && store.find(wanted.hash()).filter(StoredFile::isWhole).isEmpty()) {
             new LocalFileFinder(store, settings.lookIn()).takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);
         }

@@ -28,7 +28,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.peer.TorrentPeer;
@@ -99,7 +99,7 @@ final class PieceTransfer {
     private long earlierOrigin;
     private long earlierWeb;
     /** The part of the peers' bytes that came from torrent clients and tabs. */
-    private final Map<Local.Source, Long> foreignBytes = new EnumMap<>(Local.Source.class);
+    private final Map<TransferMessage.Source, Long> foreignBytes = new EnumMap<>(TransferMessage.Source.class);
 
     private final BitSet counted = new BitSet();
     private long localBytes;
@@ -326,7 +326,7 @@ final class PieceTransfer {
             }
             case Effect.Verify(PeerKey peer, int piece) -> verify(peer, piece);
             case Effect.Announce(int firstPiece, int pieceCount) ->
-                bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(root, firstPiece, pieceCount));
+                bus.tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(root, firstPiece, pieceCount));
             case Effect.TellSource(PeerKey peer, int firstPiece, int pieceCount) -> {
                 DownloadSource source = joined.get(peer);
                 if (source != null) {
@@ -343,7 +343,7 @@ final class PieceTransfer {
                 if (tells) {
                     bus.tell(
                             BusAddresses.FETCH_PROGRESS,
-                            new Local.FetchProgress(
+                            new TransferMessage.FetchProgress(
                                     metainfo.piecesRoot(), metainfo.name(), verifiedBytes, wanted, rate, from()));
                 }
             }
@@ -434,7 +434,7 @@ final class PieceTransfer {
         TorrentPeer foreign = verified.source.foreign;
         if (foreign != null && !counted.get(verified.piece)) {
             foreignBytes.merge(
-                    foreign.isBrowser() ? Local.Source.BROWSER : Local.Source.TORRENT,
+                    foreign.isBrowser() ? TransferMessage.Source.BROWSER : TransferMessage.Source.TORRENT,
                     (long) shape.sizeOf(verified.piece),
                     Long::sum);
         }
@@ -458,15 +458,15 @@ final class PieceTransfer {
     // ------------------------------------------------------------------------------------------------ how far it is
 
     /** Bytes by where they came from; what was here at the start counts too. */
-    Map<Local.Source, Long> from() {
-        var from = new EnumMap<Local.Source, Long>(Local.Source.class);
+    Map<TransferMessage.Source, Long> from() {
+        var from = new EnumMap<TransferMessage.Source, Long>(TransferMessage.Source.class);
         Download.Totals totals = download == null ? new Download.Totals(0, 0, 0, 0, 0) : download.totals();
-        from.put(Local.Source.LOCAL, localBytes);
-        from.put(Local.Source.RENDEZVOUS, earlierOrigin + totals.origin());
+        from.put(TransferMessage.Source.LOCAL, localBytes);
+        from.put(TransferMessage.Source.RENDEZVOUS, earlierOrigin + totals.origin());
         long foreign = foreignBytes.values().stream().mapToLong(Long::longValue).sum();
-        from.put(Local.Source.PEERS, Math.max(0, earlierPeers + totals.peers() - foreign));
+        from.put(TransferMessage.Source.PEERS, Math.max(0, earlierPeers + totals.peers() - foreign));
         from.putAll(foreignBytes);
-        from.put(Local.Source.HTTP, earlierWeb + totals.web());
+        from.put(TransferMessage.Source.HTTP, earlierWeb + totals.web());
         return Map.copyOf(from);
     }
 }

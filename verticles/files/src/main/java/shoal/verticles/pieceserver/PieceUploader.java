@@ -26,7 +26,7 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.UploadScheduler;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.peer.FrameStream;
@@ -71,7 +71,7 @@ final class PieceUploader {
     private long nextRequest;
     private boolean stopped;
 
-    private record Turn(PeerKey to, Promise<Local.UploadTurn> come) {}
+    private record Turn(PeerKey to, Promise<TransferMessage.UploadTurn> come) {}
 
     /** Streams of one peer, which share one place in the queue. */
     private static final class Requester {
@@ -247,7 +247,7 @@ final class PieceUploader {
     }
 
     /** Queues an upload that uses another transport. It takes turns like any other. */
-    Future<Local.UploadTurn> ask(Local.AskUpload wish) {
+    Future<TransferMessage.UploadTurn> ask(TransferMessage.AskUpload wish) {
         PeerKey key = others.computeIfAbsent(wish.to(), _ -> new PeerKey(nextKey++));
         var turn = new Turn(key, Promise.promise());
         long request = nextRequest++;
@@ -256,14 +256,14 @@ final class PieceUploader {
         return turn.come.future();
     }
 
-    void sent(Local.UploadSent news) {
+    void sent(TransferMessage.UploadSent news) {
         Turn turn = turns.remove(news.ticket());
         if (turn != null) {
             scheduler.feed(new UploadScheduler.Input.Sent(turn.to, news.ticket()));
         }
     }
 
-    void left(Local.UploadLeft news) {
+    void left(TransferMessage.UploadLeft news) {
         PeerKey key = others.remove(news.to());
         if (key != null) {
             turns.values().removeIf(turn -> turn.to.equals(key));
@@ -309,7 +309,7 @@ final class PieceUploader {
     private void send(PeerKey peer, long number) {
         Turn turn = turns.get(number);
         if (turn != null) {
-            turn.come.tryComplete(new Local.UploadTurn(number));
+            turn.come.tryComplete(new TransferMessage.UploadTurn(number));
             return;
         }
         Request request = requests.remove(number);

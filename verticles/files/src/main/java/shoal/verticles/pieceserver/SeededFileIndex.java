@@ -25,7 +25,8 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -149,7 +150,7 @@ final class SeededFileIndex {
     private Future<?> register(Metainfo file) {
         String role = profile.role();
         byte[] payload = (role == null ? "" : role).getBytes(StandardCharsets.UTF_8);
-        return announce(new Local.Announce(file.piecesRoot(), payload), 1)
+        return announce(new DhtMessage.Announce(file.piecesRoot(), payload), 1)
                 .onSuccess(_ -> {
                     SeededFile now = seeded.get(file.piecesRoot());
                     if (now != null && now.isWhole()) {
@@ -162,7 +163,7 @@ final class SeededFileIndex {
                 .onFailure(failure -> LOG.debug("{} is not in the DHT: {}", file.name(), failure.toString()));
     }
 
-    private Future<Integer> announce(Local.Announce announce, int attempt) {
+    private Future<Integer> announce(DhtMessage.Announce announce, int attempt) {
         return bus.ask(BusAddresses.ANNOUNCE, announce).recover(failure -> {
             boolean nobody = failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.NO_HANDLERS;
             if (!nobody || attempt >= MAX_REGISTER_ATTEMPTS) {
@@ -181,7 +182,7 @@ final class SeededFileIndex {
         SeededFile gone = seeded.remove(root);
         if (gone != null) {
             if (!gone.isLoan()) {
-                bus.tell(BusAddresses.WITHDRAW, new Local.Withdraw(root));
+                bus.tell(BusAddresses.WITHDRAW, new DhtMessage.Withdraw(root));
                 gone.names.forEach(this::tellGone);
             }
             Set.copyOf(gone.followers).forEach(UploadSession::leave);
@@ -208,8 +209,8 @@ final class SeededFileIndex {
         bus.tell(BusAddresses.FILE_GONE, described(file));
     }
 
-    private static Local.FileStored described(Metainfo file) {
-        return new Local.FileStored(file.piecesRoot(), file.infoHash().hash(), file.name(), file.length());
+    private static TransferMessage.FileStored described(Metainfo file) {
+        return new TransferMessage.FileStored(file.piecesRoot(), file.infoHash().hash(), file.name(), file.length());
     }
 
     /** Forgets an unreadable file if the store has forgotten it. */
@@ -233,7 +234,7 @@ final class SeededFileIndex {
         });
     }
 
-    void verified(Local.PiecesVerified news) {
+    void verified(TransferMessage.PiecesVerified news) {
         SeededFile file = seeded.get(news.piecesRoot());
         if (file == null) {
             lookUp(news.piecesRoot());

@@ -20,7 +20,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.ShardStore;
@@ -163,7 +163,7 @@ final class PushReceiver {
                         return;
                     }
                     verified.set(piece);
-                    bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(known.piecesRoot(), piece, 1));
+                    bus.tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(known.piecesRoot(), piece, 1));
                     stream.send(new Frame.Have(known.piecesRoot(), piece, 1));
                     finishIfWhole();
                 });
@@ -192,7 +192,7 @@ final class PushReceiver {
                     LOG.info("{} has pushed {}", stream.peer(), stored.path());
                     bus.tell(
                             BusAddresses.FILE_STORED,
-                            new Local.FileStored(now.piecesRoot(), infoHash, now.name(), now.length()));
+                            new TransferMessage.FileStored(now.piecesRoot(), infoHash, now.name(), now.length()));
                     stream.send(new Frame.FileList(
                             List.of(new Frame.FileEntry(infoHash, now.piecesRoot(), now.name(), now.length()))));
                 });

@@ -15,7 +15,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.store.CorruptPieces;
 import shoal.verticles.store.PieceVerifier;
 
@@ -108,7 +108,7 @@ public final class ScrubVerticle extends VerticleBase {
                         damage.describe());
         bus.tell(
                 BusAddresses.FILE_DAMAGED,
-                new Local.FileDamaged(damage.file(), damage.path(), damage.usedAs(), damage.wasInUse()));
+                new TransferMessage.FileDamaged(damage.file(), damage.path(), damage.usedAs(), damage.wasInUse()));
     }
 
     private void checkUnchecked() {

@@ -20,7 +20,7 @@ import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 
 /** Answers requests for a file's bytes. Under an upload limit, responses take turns with the piece server's other requesters. */
@@ -122,11 +122,11 @@ public final class FileResponses {
             return;
         }
         int count = (int) Math.min(PART_BYTES, size);
-        bus.ask(BusAddresses.ASK_UPLOAD, new Local.AskUpload(client, count))
+        bus.ask(BusAddresses.ASK_UPLOAD, new TransferMessage.AskUpload(client, count))
                 .compose(turn -> Vertx.currentContext()
                         .executeBlocking(() -> read(file, offset, count), false)
                         .compose(response::write)
-                        .onComplete(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new Local.UploadSent(turn.ticket()))))
+                        .onComplete(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(turn.ticket()))))
                 .onSuccess(_ -> sendInTurn(response, client, file, offset + count, size - count))
                 .onFailure(failure -> abandon(response, file, failure));
     }

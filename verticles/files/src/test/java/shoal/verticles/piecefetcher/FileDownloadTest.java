@@ -29,7 +29,7 @@ import shoal.codec.swarm.Download;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.RateLimit;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.store.ShardStore;
@@ -101,7 +101,7 @@ class FileDownloadTest {
         Vertx vertx = Vertx.vertx(new VertxOptions().setWorkerPoolSize(1));
         try (ShardStore store = ShardStore.open(directory, BlockHasher.plain())) {
             StoredFile partial = store.begin(file);
-            var wish = new Local.FetchFile(file.piecesRoot(), file.name(), List.of());
+            var wish = new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of());
             Context context = vertx.getOrCreateContext();
             var ended = new CountDownLatch(1);
             Promise<Integer> settled = Promise.promise();

@@ -18,7 +18,7 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.UdpPath;
 
@@ -66,7 +66,7 @@ class DelayedPathTest {
                 UdpPath path = new UdpPath(
                         new Endpoint("127.0.0.1", seeder.endpoint.bound().port()), conditions, 1);
                 Peer node = new Peer(directory.resolve("node"), "0.0.0.0", Role.NODE, List.of(path.entrance()))) {
-            Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
+            TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
             assertEquals(-1, Files.mismatch(seeds.resolve("shard-0.gguf"), fetched.path()));
             String what = String.format(
                     "used %.2f of the rate for %,d bytes, lost %d datagrams",

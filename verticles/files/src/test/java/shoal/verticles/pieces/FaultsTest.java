@@ -37,7 +37,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
@@ -71,14 +71,14 @@ class FaultsTest {
         Peer.write(directory.resolve("honest/shards/shard-0.gguf"), bytes);
         Peer honest = peer("honest", Role.NODE, List.of());
         Peer node = peer("node", Role.NODE, List.of());
-        Future<Local.FileFetched> fetching = node.fetch(file.piecesRoot(), "shard-0.gguf", bad.contact());
+        Future<TransferMessage.FileFetched> fetching = node.fetch(file.piecesRoot(), "shard-0.gguf", bad.contact());
         assertTrue(bad.asked.await(20, TimeUnit.SECONDS));
         if (fault == BadSeeder.Fault.CORRUPT || fault == BadSeeder.Fault.ENDLESS) {
             assertTrue(bad.dropped.await(20, TimeUnit.SECONDS), "it is still listened to");
         }
         assertFalse(fetching.isComplete());
         node.hint(honest.contact());
-        Local.FileFetched fetched = await(fetching);
+        TransferMessage.FileFetched fetched = await(fetching);
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
 
@@ -119,7 +119,7 @@ class FaultsTest {
         });
         stream.reset();
         Peer node = peer("node", Role.NODE, List.of());
-        Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact()));
+        TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact()));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
 
@@ -161,7 +161,7 @@ class FaultsTest {
         Peer seeder = peer("seeder", Role.RENDEZVOUS, List.of(), "store.seedDirectory=" + directory.resolve("seeds"));
         UdpPath path = open(new UdpPath(seeder.endpoint.bound(), Conditions.of(0.05, 50), 11));
         Peer node = peer("node", Role.NODE, List.of(path.entrance()));
-        Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
+        TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
         assertTrue(path.lostDatagrams() > 0, "nothing was lost");
         assertTrue(path.passedBytes() > bytes.length);
@@ -182,7 +182,7 @@ class FaultsTest {
         var fetching = nodes.stream()
                 .map(node -> node.fetch(file.piecesRoot(), "shard-0.gguf"))
                 .toList();
-        for (Future<Local.FileFetched> one : fetching) {
+        for (Future<TransferMessage.FileFetched> one : fetching) {
             assertArrayEquals(bytes, Files.readAllBytes(await(one).path()));
         }
         double copies = path.passedBytes() / (double) bytes.length;
@@ -205,7 +205,7 @@ class FaultsTest {
         var fetching = nodes.stream()
                 .map(node -> node.fetch(file.piecesRoot(), "shard-0.gguf"))
                 .toList();
-        nodes.getLast().awaitNews(Local.PiecesVerified.class, _ -> true);
+        nodes.getLast().awaitNews(TransferMessage.PiecesVerified.class, _ -> true);
         var leaving = new ArrayList<>(nodes.subList(0, 4));
         try (ScheduledExecutorService clock = Executors.newSingleThreadScheduledExecutor()) {
             clock.scheduleAtFixedRate(
@@ -219,7 +219,7 @@ class FaultsTest {
                     0,
                     1,
                     TimeUnit.SECONDS);
-            for (Future<Local.FileFetched> one : fetching.subList(4, 10)) {
+            for (Future<TransferMessage.FileFetched> one : fetching.subList(4, 10)) {
                 assertArrayEquals(bytes, Files.readAllBytes(await(one).path()));
             }
         }
@@ -237,7 +237,7 @@ class FaultsTest {
             ScriptedSeeder seeder = open(new ScriptedSeeder(Role.NODE, file, bytes, 16));
             Peer node = peer("small", Role.NODE, List.of());
             var fetch = node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact());
-            node.awaitNews(Local.PiecesVerified.class, _ -> true);
+            node.awaitNews(TransferMessage.PiecesVerified.class, _ -> true);
             byte[] filling = random(MIB / 8);
             int written = 0;
             try {
@@ -257,7 +257,7 @@ class FaultsTest {
             for (int i = 0; i <= written; i++) {
                 Files.deleteIfExists(disk.resolve("filling" + i));
             }
-            Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact()));
+            TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact()));
             assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
         } finally {
             close();
@@ -282,9 +282,9 @@ class FaultsTest {
         var fetching = node.fetch(file.piecesRoot(), "shard-0.gguf", one.contact());
         Peer two = peer("two", Role.NODE, List.of());
         node.hint(two.contact());
-        Local.FileFetched fetched = await(fetching);
+        TransferMessage.FileFetched fetched = await(fetching);
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
-        assertEquals(bytes.length, fetched.bytesBySource().get(Local.Source.PEERS));
+        assertEquals(bytes.length, fetched.bytesBySource().get(TransferMessage.Source.PEERS));
         assertEquals(0, one.server.sentBytes(), "bytes left that were never verified");
     }
 

@@ -36,7 +36,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.hub.EditedModel;
 import shoal.verticles.store.StoredFile;
 
@@ -81,9 +81,9 @@ class PartFetchTest {
         return peer("seeder", Role.NODE, "store.seedDirectory=" + file.getParent());
     }
 
-    private Local.FileFetched fetch(Peer to, Local.Part part, Peer... from) {
+    private TransferMessage.FileFetched fetch(Peer to, TransferMessage.Part part, Peer... from) {
         var hints = Arrays.stream(from).map(Peer::contact).toList();
-        return await(to.bus.ask(BusAddresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
+        return await(to.bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
     }
 
     @Test
@@ -103,8 +103,8 @@ class PartFetchTest {
         }
     }
 
-    private static Local.Part layers(int first, int last) {
-        return new Local.Part.Layers(new LayerRange(first, last));
+    private static TransferMessage.Part layers(int first, int last) {
+        return new TransferMessage.Part.Layers(new LayerRange(first, last));
     }
 
     private Bitfield covering(int first, int last) throws IOException {
@@ -134,9 +134,9 @@ class PartFetchTest {
         }
     }
 
-    private static long network(Local.FileFetched fetched) {
-        Map<Local.Source, Long> by = fetched.bytesBySource();
-        return by.get(Local.Source.PEERS) + by.get(Local.Source.RENDEZVOUS) + by.get(Local.Source.HTTP);
+    private static long network(TransferMessage.FileFetched fetched) {
+        Map<TransferMessage.Source, Long> by = fetched.bytesBySource();
+        return by.get(TransferMessage.Source.PEERS) + by.get(TransferMessage.Source.RENDEZVOUS) + by.get(TransferMessage.Source.HTTP);
     }
 
     /** The header comes in steps of at least 256 KiB, so a little more than the cut may travel, and never twice. */
@@ -144,7 +144,7 @@ class PartFetchTest {
     void onlyThePiecesOfTheLayersTravelAndOnlyMissingOnesWhenTheyChange() throws IOException {
         Peer seeder = seeder();
         Peer node = peer("node", Role.NODE);
-        Local.FileFetched first = fetch(node, layers(4, 5), seeder);
+        TransferMessage.FileFetched first = fetch(node, layers(4, 5), seeder);
         StoredFile held = node.store.find(model.piecesRoot()).orElseThrow();
         Bitfield start = StoredFile.covering(model.pieces(), List.of(new ByteRange(0, 256 << 10)));
         assertEquals(covering(4, 5).or(start), held.verified());
@@ -154,15 +154,15 @@ class PartFetchTest {
         assertTrue(bytesOf(held.verified()) < bytes.length / 2, held.verified().toString());
         requireRight(held);
 
-        Local.FileFetched more = fetch(node, layers(4, 6), seeder);
+        TransferMessage.FileFetched more = fetch(node, layers(4, 6), seeder);
         assertEquals(
                 bytesOf(covering(4, 6).minus(held.verified())), network(more), "only what was missing has travelled");
         requireRight(node.store.find(model.piecesRoot()).orElseThrow());
 
-        Local.FileFetched again = fetch(node, layers(5, 6));
+        TransferMessage.FileFetched again = fetch(node, layers(5, 6));
         assertEquals(0, network(again), "nobody needs to be asked for what is here");
 
-        Local.FileFetched whole = fetch(node, new Local.Part.Whole(), seeder);
+        TransferMessage.FileFetched whole = fetch(node, new TransferMessage.Part.Whole(), seeder);
         assertEquals(
                 bytes.length,
                 network(first) + network(more) + network(whole),
@@ -173,7 +173,7 @@ class PartFetchTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void anUpdateCostsItsHeaderAndTheChangedTensor(boolean whole) throws IOException {
-        Local.Part part = whole ? new Local.Part.Whole() : layers(1, 6);
+        TransferMessage.Part part = whole ? new TransferMessage.Part.Whole() : layers(1, 6);
         Peer node = peer("node", Role.NODE);
         long first = network(fetch(node, part, seeder()));
 
@@ -196,7 +196,7 @@ class PartFetchTest {
         fetch(middle, layers(2, 4), seeder);
         seeder.close();
         Peer node = peer("node", Role.NODE);
-        Local.FileFetched fetched = fetch(node, layers(3, 4), middle);
+        TransferMessage.FileFetched fetched = fetch(node, layers(3, 4), middle);
         assertEquals(bytesOf(covering(3, 4)), fetched.size());
         requireRight(node.store.find(model.piecesRoot()).orElseThrow());
     }
@@ -207,9 +207,9 @@ class PartFetchTest {
         Peer node = peer("node", Role.NODE);
         var hints = List.of(seeder.contact());
         var one = node.bus.ask(
-                BusAddresses.FETCH, new Local.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
+                BusAddresses.FETCH, new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
         var other = node.bus.ask(
-                BusAddresses.FETCH, new Local.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
+                BusAddresses.FETCH, new TransferMessage.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
         long travelled = network(await(one)) + network(await(other));
         assertEquals(bytesOf(node.store.find(model.piecesRoot()).orElseThrow().verified()), travelled);
     }
@@ -227,7 +227,7 @@ class PartFetchTest {
         var tree = new MerkleTree(Pieces.of(200_000));
         tree.add(java.nio.ByteBuffer.allocate(200_000), BlockHasher.plain());
         var wanted =
-                new Local.FetchFile(tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
+                new TransferMessage.FetchFile(tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
         var noModel = assertThrows(CompletionException.class, () -> await(node.bus.ask(BusAddresses.FETCH, wanted)));
         assertTrue(
                 String.valueOf(noModel.getCause().getMessage()).startsWith("noise.gguf: this is not a GGUF file"),
@@ -242,16 +242,16 @@ class PartFetchTest {
         Files.write(models.resolve("sha256-0123"), part);
         Peer seeder = seeder();
         Peer node = peer("node", Role.NODE, "store.lookIn=" + models);
-        Local.FileFetched fetched = fetch(node, new Local.Part.Whole(), seeder);
+        TransferMessage.FileFetched fetched = fetch(node, new TransferMessage.Part.Whole(), seeder);
         assertEquals(1 << 20, network(fetched));
-        assertEquals(bytes.length - (1L << 20), fetched.bytesBySource().get(Local.Source.LOCAL));
+        assertEquals(bytes.length - (1L << 20), fetched.bytesBySource().get(TransferMessage.Source.LOCAL));
         assertEquals(-1, Files.mismatch(file, fetched.path()));
 
         Path whole = Files.write(models.resolve("whole"), bytes);
         Peer alone = peer("alone", Role.NODE, "store.lookIn=" + models);
-        Local.FileFetched found = fetch(alone, new Local.Part.Whole());
+        TransferMessage.FileFetched found = fetch(alone, new TransferMessage.Part.Whole());
         assertEquals(0, network(found));
-        assertEquals(bytes.length, found.bytesBySource().get(Local.Source.LOCAL));
+        assertEquals(bytes.length, found.bytesBySource().get(TransferMessage.Source.LOCAL));
         assertEquals(whole.toRealPath(), found.path(), "used where it lies");
         assertFalse(Files.exists(alone.store.shardsDirectory().resolve("stories.gguf")));
     }

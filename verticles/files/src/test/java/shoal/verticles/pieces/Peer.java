@@ -23,7 +23,8 @@ import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.DhtVerticle;
@@ -97,8 +98,8 @@ final class Peer implements AutoCloseable {
         return endpoint.contact();
     }
 
-    Future<Local.FileFetched> fetch(Hash256 hash, String name, Contact... hints) {
-        return bus.ask(BusAddresses.FETCH, new Local.FetchFile(hash, name, List.of(hints)));
+    Future<TransferMessage.FileFetched> fetch(Hash256 hash, String name, Contact... hints) {
+        return bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(hash, name, List.of(hints)));
     }
 
     /** From now on the DHT, as this peer sees it, names one more provider for whatever is asked. */
@@ -109,8 +110,8 @@ final class Peer implements AutoCloseable {
         hints.add(contact);
     }
 
-    private Future<Local.ProvidersFound> providers(Local.FindProviders asked) {
-        return Future.succeededFuture(new Local.ProvidersFound(hints.stream()
+    private Future<DhtMessage.ProvidersFound> providers(DhtMessage.FindProviders asked) {
+        return Future.succeededFuture(new DhtMessage.ProvidersFound(hints.stream()
                 .map(hint -> endpoint.identity().sign(new ProviderRecord(asked.key(), hint, new byte[0], 1, 2)))
                 .toList()));
     }
@@ -134,7 +135,7 @@ final class Peer implements AutoCloseable {
     /** Waits until so many pieces have come that nobody waited for before. */
     void awaitPieces(int count) {
         for (int come = 0; come < count; ) {
-            come += awaitNews(Local.PiecesVerified.class, _ -> true).pieceCount();
+            come += awaitNews(TransferMessage.PiecesVerified.class, _ -> true).pieceCount();
         }
     }
 

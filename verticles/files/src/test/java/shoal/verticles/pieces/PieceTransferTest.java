@@ -41,7 +41,9 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
 
 /** Whole transfers between endpoints on loopback, each with its own store. */
@@ -67,20 +69,20 @@ class PieceTransferTest {
         Peer.write(directory.resolve("seeds/shard-0.gguf"), bytes);
         Peer rendezvous = peer("rendezvous", Role.RENDEZVOUS, "store.seedDirectory=" + directory.resolve("seeds"));
         Peer node = peer("node", Role.NODE, List.of(rendezvous.endpoint.bound()));
-        Local.FileFetched fetched = await(node.fetch(file.infoHash().hash(), "shard-0.gguf"));
+        TransferMessage.FileFetched fetched = await(node.fetch(file.infoHash().hash(), "shard-0.gguf"));
         assertEquals(file.piecesRoot(), fetched.piecesRoot());
         assertEquals(directory.resolve("node/shards/shard-0.gguf").toRealPath(), fetched.path());
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
         assertEquals(
                 Map.of(
-                        Local.Source.LOCAL, 0L,
-                        Local.Source.RENDEZVOUS, (long) bytes.length,
-                        Local.Source.PEERS, 0L,
-                        Local.Source.HTTP, 0L),
+                        TransferMessage.Source.LOCAL, 0L,
+                        TransferMessage.Source.RENDEZVOUS, (long) bytes.length,
+                        TransferMessage.Source.PEERS, 0L,
+                        TransferMessage.Source.HTTP, 0L),
                 fetched.bytesBySource());
         var steps = node.news.stream()
-                .filter(Local.Reached.class::isInstance)
-                .map(step -> ((Local.Reached) step).milestone())
+                .filter(LifecycleMessage.Reached.class::isInstance)
+                .map(step -> ((LifecycleMessage.Reached) step).milestone())
                 .toList();
         assertEquals(
                 List.of(
@@ -94,8 +96,8 @@ class PieceTransferTest {
                         StartupMilestone.PIECES_CHECKED,
                         StartupMilestone.FILE_SAVED),
                 steps);
-        Local.FileFetched again = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
-        assertEquals(Map.of(Local.Source.LOCAL, (long) bytes.length), again.bytesBySource());
+        TransferMessage.FileFetched again = await(node.fetch(file.piecesRoot(), "shard-0.gguf"));
+        assertEquals(Map.of(TransferMessage.Source.LOCAL, (long) bytes.length), again.bytesBySource());
     }
 
     @Test
@@ -105,9 +107,9 @@ class PieceTransferTest {
         ScriptedSeeder slow = seeder(Role.RENDEZVOUS, file, bytes, 80);
         Peer second = peer("second", Role.NODE);
         Peer third = peer("third", Role.NODE);
-        Future<Local.FileFetched> toSecond = second.fetch(file.piecesRoot(), "shard-1.gguf", slow.contact());
-        second.awaitNews(Local.PiecesVerified.class, _ -> true);
-        Future<Local.FileFetched> toThird = third.fetch(file.piecesRoot(), "shard-1.gguf", second.contact());
+        Future<TransferMessage.FileFetched> toSecond = second.fetch(file.piecesRoot(), "shard-1.gguf", slow.contact());
+        second.awaitNews(TransferMessage.PiecesVerified.class, _ -> true);
+        Future<TransferMessage.FileFetched> toThird = third.fetch(file.piecesRoot(), "shard-1.gguf", second.contact());
         third.awaitPieces(10);
         assertFalse(toSecond.isComplete(), "the second cannot have all of it yet");
         await(second.server.untilAlone(1));
@@ -116,8 +118,8 @@ class PieceTransferTest {
         slow.open();
         assertArrayEquals(bytes, Files.readAllBytes(await(toThird).path()));
         assertArrayEquals(bytes, Files.readAllBytes(await(toSecond).path()));
-        assertEquals(bytes.length, await(toThird).bytesBySource().get(Local.Source.PEERS));
-        assertEquals(bytes.length, await(toSecond).bytesBySource().get(Local.Source.RENDEZVOUS));
+        assertEquals(bytes.length, await(toThird).bytesBySource().get(TransferMessage.Source.PEERS));
+        assertEquals(bytes.length, await(toSecond).bytesBySource().get(TransferMessage.Source.RENDEZVOUS));
         await(alone);
     }
 
@@ -127,17 +129,17 @@ class PieceTransferTest {
         Metainfo file = metainfo("shard-2.gguf", bytes);
         ScriptedSeeder slow = seeder(Role.NODE, file, bytes, 44);
         Peer first = peer("node", Role.NODE);
-        Future<Local.FileFetched> interrupted = first.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact());
+        Future<TransferMessage.FileFetched> interrupted = first.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact());
         first.awaitPieces(5);
         first.close();
         assertFalse(interrupted.succeeded());
         slow.open();
         Peer again = peer("node", Role.NODE);
-        Local.FileFetched fetched = await(again.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact()));
-        long local = fetched.bytesBySource().get(Local.Source.LOCAL);
+        TransferMessage.FileFetched fetched = await(again.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact()));
+        long local = fetched.bytesBySource().get(TransferMessage.Source.LOCAL);
         // Pieces come in any order, so the short last one may be among the five.
         assertTrue(local >= 4L * PIECE + bytes.length % PIECE, "only " + local + " bytes were kept");
-        assertEquals(bytes.length - local, fetched.bytesBySource().get(Local.Source.PEERS));
+        assertEquals(bytes.length - local, fetched.bytesBySource().get(TransferMessage.Source.PEERS));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
 
@@ -149,7 +151,7 @@ class PieceTransferTest {
         ScriptedSeeder honest = seeder(Role.NODE, file, bytes, 8);
         Peer node = peer("node", Role.NODE);
         try (var log = new CapturedLog()) {
-            Future<Local.FileFetched> fetching =
+            Future<TransferMessage.FileFetched> fetching =
                     node.fetch(file.piecesRoot(), "shard-3.gguf", liar.contact(), honest.contact());
             assertTrue(liar.dropped.await(20, TimeUnit.SECONDS));
             assertFalse(fetching.isComplete());
@@ -197,10 +199,10 @@ class PieceTransferTest {
         Peer node = peer("node", Role.NODE);
         var byHash = node.fetch(file.infoHash().hash(), "model.gguf", seeder.contact());
         var byRoot = node.fetch(file.piecesRoot(), "model.gguf", seeder.contact());
-        assertEquals(bytes.length, await(byHash).bytesBySource().get(Local.Source.PEERS));
+        assertEquals(bytes.length, await(byHash).bytesBySource().get(TransferMessage.Source.PEERS));
         assertEquals(await(byHash), await(byRoot));
         assertEquals(
-                1, node.news.stream().filter(Local.FileStored.class::isInstance).count());
+                1, node.news.stream().filter(TransferMessage.FileStored.class::isInstance).count());
     }
 
     @Test
@@ -219,7 +221,7 @@ class PieceTransferTest {
         node.bus.answerLocally(BusAddresses.FIND_PROVIDERS, asked -> {
             var record = new ProviderRecord(asked.key(), seeder.contact(), new byte[0], 1, 2);
             return Future.succeededFuture(
-                    new Local.ProvidersFound(List.of(seeder.endpoint.identity().sign(record))));
+                    new DhtMessage.ProvidersFound(List.of(seeder.endpoint.identity().sign(record))));
         });
         assertArrayEquals(
                 bytes,
@@ -238,9 +240,9 @@ class PieceTransferTest {
         seeder.joinDht(Role.NODE, List.of(rendezvous.endpoint.bound()));
         Peer node = peer("node", Role.NODE, List.of(rendezvous.endpoint.bound()));
         node.joinDht(Role.NODE, List.of(rendezvous.endpoint.bound()));
-        Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "model.gguf"));
+        TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "model.gguf"));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
-        assertEquals(bytes.length, fetched.bytesBySource().get(Local.Source.PEERS));
+        assertEquals(bytes.length, fetched.bytesBySource().get(TransferMessage.Source.PEERS));
     }
 
     @Test
@@ -258,10 +260,10 @@ class PieceTransferTest {
         Peer.write(directory.resolve("sound/shards/shard-0.gguf"), bytes);
         Peer sound = peer("sound", Role.RENDEZVOUS);
         Peer node = peer("node", Role.NODE);
-        Local.FileFetched fetched =
+        TransferMessage.FileFetched fetched =
                 await(node.fetch(file.piecesRoot(), "shard-0.gguf", rotten.contact(), sound.contact()));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
-        assertTrue(fetched.bytesBySource().get(Local.Source.RENDEZVOUS) >= PIECE);
+        assertTrue(fetched.bytesBySource().get(TransferMessage.Source.RENDEZVOUS) >= PIECE);
     }
 
     @Test
@@ -282,7 +284,7 @@ class PieceTransferTest {
             log.awaitLine(".*Seeding file: c.gguf.*");
             Metainfo left = metainfo("c.gguf", bytes);
             assertEquals(left, rendezvous.store.list().getFirst().metainfo());
-            Local.FileFetched fetched =
+            TransferMessage.FileFetched fetched =
                     await(peer("node", Role.NODE).fetch(left.infoHash().hash(), "c.gguf", rendezvous.contact()));
             assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
         }
@@ -372,7 +374,7 @@ class PieceTransferTest {
         ScriptedSeeder slow = seeder(Role.NODE, file, bytes, 8);
         Peer node = peer("node", Role.NODE, "torrent.stallSeconds=1");
         var fetch = node.fetch(file.piecesRoot(), "shard-4.gguf", slow.contact());
-        node.awaitNews(Local.PiecesVerified.class, _ -> true);
+        node.awaitNews(TransferMessage.PiecesVerified.class, _ -> true);
         slow.close();
         var failure = assertThrows(CompletionException.class, () -> await(fetch));
         String line = String.valueOf(failure.getCause().getMessage());
@@ -388,7 +390,7 @@ class PieceTransferTest {
         Peer.write(directory.resolve("seeder/shards/shard-0.gguf"), bytes);
         Peer seeder = peer("seeder", Role.NODE);
         Peer node = peer("node", Role.NODE);
-        Local.FileFetched fetched = await(node.fetch(file.piecesRoot(), "mine.gguf", seeder.contact()));
+        TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "mine.gguf", seeder.contact()));
         assertEquals("mine.gguf", fetched.path().getFileName().toString());
     }
 
@@ -407,14 +409,14 @@ class PieceTransferTest {
         Peer node = peer("node", Role.NODE, "torrent.stallSeconds=1");
         var believed = node.fetch(file.piecesRoot(), "shard-0.gguf", liar.contact());
         assertThrows(CompletionException.class, () -> await(believed));
-        var wish = new Local.FetchFile(
+        var wish = new TransferMessage.FetchFile(
                 file.piecesRoot(),
                 "shard-0.gguf",
                 List.of(liar.contact(), honest.contact()),
-                new Local.Part.Whole(),
+                new TransferMessage.Part.Whole(),
                 bytes.length,
                 null);
-        Local.FileFetched fetched = await(node.bus.ask(BusAddresses.FETCH, wish));
+        TransferMessage.FileFetched fetched = await(node.bus.ask(BusAddresses.FETCH, wish));
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
     }
 
@@ -424,8 +426,8 @@ class PieceTransferTest {
         Peer.write(directory.resolve("node/shards/mine.gguf"), bytes);
         Peer node = peer("node", Role.NODE, "torrent.stallSeconds=1");
         Hash256 hash = metainfo("shard-0.gguf", bytes).infoHash().hash();
-        Local.FileFetched fetched = await(node.fetch(hash, "shard-0.gguf"));
-        assertEquals(Map.of(Local.Source.LOCAL, (long) bytes.length), fetched.bytesBySource());
+        TransferMessage.FileFetched fetched = await(node.fetch(hash, "shard-0.gguf"));
+        assertEquals(Map.of(TransferMessage.Source.LOCAL, (long) bytes.length), fetched.bytesBySource());
     }
 
     /** @param blocksAllowed how many it sends before it is opened */

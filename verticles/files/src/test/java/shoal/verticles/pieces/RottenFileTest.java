@@ -38,7 +38,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.store.CorruptPieces;
 import shoal.verticles.store.FileHasher;
@@ -50,7 +50,7 @@ import shoal.verticles.store.StoredFile;
 /** Stored files whose bytes change while their size and time stay. */
 @Timeout(120)
 class RottenFileTest {
-    private static final Local.Part FIRST_LAYERS = new Local.Part.Layers(new LayerRange(0, 3));
+    private static final TransferMessage.Part FIRST_LAYERS = new TransferMessage.Part.Layers(new LayerRange(0, 3));
     private static final int IN_HEADER = 100;
     private static final int IN_FIRST_LAYERS = 1_000_000;
 
@@ -98,10 +98,10 @@ class RottenFileTest {
         return peer("node", "store.lookIn=" + usersCopy.getParent());
     }
 
-    private Local.FileFetched fetch(Peer to, Local.Part part) {
+    private TransferMessage.FileFetched fetch(Peer to, TransferMessage.Part part) {
         return await(to.bus.ask(
                 BusAddresses.FETCH,
-                new Local.FetchFile(model.piecesRoot(), "stories.gguf", List.of(seeder.contact()), part)));
+                new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", List.of(seeder.contact()), part)));
     }
 
     private void scrub(Peer peer, AtomicBoolean idle, Semaphore looks, Duration interval) {
@@ -140,7 +140,7 @@ class RottenFileTest {
     void aFetchedFileIsCheckedAfterARestartAndOnlyItsDamagedPiecesTravel(boolean whole, boolean alsoHeader)
             throws IOException {
         Peer node = peer("node");
-        Path path = fetch(node, whole ? new Local.Part.Whole() : FIRST_LAYERS).path();
+        Path path = fetch(node, whole ? new TransferMessage.Part.Whole() : FIRST_LAYERS).path();
         node.close();
         Rot.at(path, alsoHeader ? new long[] {IN_HEADER, IN_FIRST_LAYERS} : new long[] {IN_FIRST_LAYERS});
         long sent = seeder.server.sentBytes();
@@ -183,7 +183,7 @@ class RottenFileTest {
     @Test
     void aFileThatIsWrittenOverIsReportedGoneThoughARepairBeginsFirst() throws Exception {
         Peer first = withUsersCopy();
-        fetch(first, new Local.Part.Header());
+        fetch(first, new TransferMessage.Part.Header());
         first.close();
         Rot.at(usersCopy, IN_FIRST_LAYERS);
         Peer node = withUsersCopy();
@@ -202,11 +202,11 @@ class RottenFileTest {
     @Test
     void theHeaderOfAUsersFileIsCheckedBeforeItIsRead() throws Exception {
         Peer node = withUsersCopy();
-        fetch(node, new Local.Part.Header());
+        fetch(node, new TransferMessage.Part.Header());
         node.close();
         Rot.at(usersCopy, IN_HEADER);
 
-        Path header = fetch(withUsersCopy(), new Local.Part.Header()).path();
+        Path header = fetch(withUsersCopy(), new TransferMessage.Part.Header()).path();
 
         assertFalse(awaitDamage(IN_HEADER).wasInUse());
         assertEquals(bytes[IN_HEADER], Files.readAllBytes(header)[IN_HEADER]);

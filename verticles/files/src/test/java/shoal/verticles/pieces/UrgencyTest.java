@@ -29,7 +29,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -72,14 +72,14 @@ class UrgencyTest {
         return peer;
     }
 
-    private static Local.Part layers(int first, int last) {
-        return new Local.Part.Layers(new LayerRange(first, last));
+    private static TransferMessage.Part layers(int first, int last) {
+        return new TransferMessage.Part.Layers(new LayerRange(first, last));
     }
 
-    private Future<Local.FileFetched> fetch(Peer to, Local.Part part, Urgency urgency, Peer from) {
+    private Future<TransferMessage.FileFetched> fetch(Peer to, TransferMessage.Part part, Urgency urgency, Peer from) {
         return to.bus.ask(
                 BusAddresses.FETCH,
-                new Local.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part).as(urgency));
+                new TransferMessage.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part).as(urgency));
     }
 
     private static void awaitWork(Peer peer, Urgency... underWay) {
@@ -105,10 +105,10 @@ class UrgencyTest {
     @Test
     void aFailoverJoinsTheFetchOfASpareAndMakesItUrgent() {
         var spare = fetch(node, layers(2, 6), Urgency.SPARE, half);
-        node.awaitNews(Local.FetchBegun.class, _ -> true);
+        node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         awaitWork(half, Urgency.SPARE);
         var needed = fetch(node, layers(2, 6), Urgency.NOW, half);
-        node.awaitNews(Local.FetchBegun.class, _ -> true);
+        node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         awaitWork(half, Urgency.NOW);
         await(fetch(node, layers(2, 6), Urgency.NOW, whole));
         assertEquals(await(spare), await(needed));
@@ -116,9 +116,9 @@ class UrgencyTest {
 
     @Test
     void aCopyGivesWayToASpareAndGoesOnAfterIt() {
-        var copy = fetch(node, new Local.Part.Whole(), Urgency.COPY, half);
-        var shared = fetch(node, new Local.Part.Whole(), Urgency.COPY, half);
-        node.awaitNews(Local.FetchBegun.class, _ -> true);
+        var copy = fetch(node, new TransferMessage.Part.Whole(), Urgency.COPY, half);
+        var shared = fetch(node, new TransferMessage.Part.Whole(), Urgency.COPY, half);
+        node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         await(fetch(node, layers(5, 6), Urgency.SPARE, whole));
         assertFalse(copy.failed() || shared.failed());
         node.hint(whole.contact());
@@ -129,7 +129,7 @@ class UrgencyTest {
     void whatIsHereDoesNotWaitForAnUrgentFetch() {
         await(fetch(node, layers(1, 2), Urgency.NOW, half));
         var lasting = fetch(node, layers(5, 6), Urgency.NOW, half);
-        await(fetch(node, new Local.Part.Header(), Urgency.NOW, half));
+        await(fetch(node, new TransferMessage.Part.Header(), Urgency.NOW, half));
         await(fetch(node, layers(1, 1), Urgency.SPEEDUP, half));
         assertFalse(lasting.isComplete());
     }
@@ -147,7 +147,7 @@ class UrgencyTest {
         var file = new Frame.FileEntry(model.infoHash().hash(), model.piecesRoot(), model.name(), model.length());
         assertThrows(
                 CompletionException.class,
-                () -> await(far.bus.ask(BusAddresses.FETCH, Local.FetchFile.copy(file, false))));
+                () -> await(far.bus.ask(BusAddresses.FETCH, TransferMessage.FetchFile.copy(file, false))));
         assertEquals(List.of(), far.store.list());
 
         var patient = new Peer(
@@ -159,7 +159,7 @@ class UrgencyTest {
         peers.add(patient);
         assertEquals(
                 model.length(),
-                await(patient.bus.ask(BusAddresses.FETCH, Local.FetchFile.copy(file, true)))
+                await(patient.bus.ask(BusAddresses.FETCH, TransferMessage.FetchFile.copy(file, true)))
                         .size());
     }
 
@@ -183,12 +183,12 @@ class UrgencyTest {
     @Test
     void aFetchEndsWhenItsFileIsAddedToTheStore() throws IOException {
         var waiting = fetch(node, layers(5, 6), Urgency.NOW, half);
-        node.awaitNews(Local.FetchBegun.class, _ -> true);
+        node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         node.store.adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
         node.bus.tell(
                 BusAddresses.FILE_STORED,
-                new Local.FileStored(model.piecesRoot(), model.infoHash().hash(), model.name(), model.length()));
-        assertEquals(Set.of(Local.Source.LOCAL), await(waiting).bytesBySource().keySet());
+                new TransferMessage.FileStored(model.piecesRoot(), model.infoHash().hash(), model.name(), model.length()));
+        assertEquals(Set.of(TransferMessage.Source.LOCAL), await(waiting).bytesBySource().keySet());
     }
 
     /** Every connection that it makes says that it goes through a relay. */

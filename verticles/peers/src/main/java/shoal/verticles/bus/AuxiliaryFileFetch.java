@@ -12,9 +12,9 @@ public final class AuxiliaryFileFetch {
 
     /** Completes with where the file lies, once all of it is in the store. */
     public static Future<Path> whole(CommandBus bus, Frame.FileEntry file) {
-        var wish = new Local.FetchFile(
-                file.piecesRoot(), file.name(), List.of(), new Local.Part.Whole(), file.size(), null);
-        return bus.ask(BusAddresses.FETCH, wish).map(Local.FileFetched::path);
+        var wish = new TransferMessage.FetchFile(
+                file.piecesRoot(), file.name(), List.of(), new TransferMessage.Part.Whole(), file.size(), null);
+        return bus.ask(BusAddresses.FETCH, wish).map(TransferMessage.FileFetched::path);
     }
 
     /** The same for each of these, in their order. */

@@ -59,7 +59,7 @@ public final class BusAddresses {
     public static final String BROADCAST = "shoal.broadcast";
 
     /** The piece fetcher answers once the file is verified and stored. */
-    public static final Ask<Local.FetchFile, Local.FileFetched> FETCH = new Ask<>("local.fetch");
+    public static final Ask<TransferMessage.FetchFile, TransferMessage.FileFetched> FETCH = new Ask<>("local.fetch");
 
     /** The inference stage publishes whether it computes answers, at each change. Short pauses do not count. */
     public static final Topic<Boolean> ANSWERING = new Topic<>("local.answering");
@@ -68,22 +68,22 @@ public final class BusAddresses {
     public static final Topic<Set<Urgency>> UNDER_WAY = new Topic<>("local.under-way");
 
     /** The piece fetcher publishes it a few times a second. */
-    public static final Topic<Local.FetchProgress> FETCH_PROGRESS = new Topic<>("local.fetch-progress");
+    public static final Topic<TransferMessage.FetchProgress> FETCH_PROGRESS = new Topic<>("local.fetch-progress");
 
     /** The piece fetcher publishes it. */
-    public static final Topic<Local.FetchBegun> FETCH_BEGUN = new Topic<>("local.fetch-begun");
+    public static final Topic<TransferMessage.FetchBegun> FETCH_BEGUN = new Topic<>("local.fetch-begun");
 
     /** The piece fetcher publishes it; the torrent verticle listens. */
-    public static final Topic<Local.FetchOpened> FETCH_OPENED = new Topic<>("local.fetch-opened");
+    public static final Topic<TransferMessage.FetchOpened> FETCH_OPENED = new Topic<>("local.fetch-opened");
 
     /** The piece fetcher publishes it after each {@link #FETCH_OPENED}. */
-    public static final Topic<Local.FetchClosed> FETCH_CLOSED = new Topic<>("local.fetch-closed");
+    public static final Topic<TransferMessage.FetchClosed> FETCH_CLOSED = new Topic<>("local.fetch-closed");
 
     /** The torrent verticle publishes it; the piece fetcher listens. */
-    public static final Topic<Local.FileDescribed> FILE_DESCRIBED = new Topic<>("local.file-described");
+    public static final Topic<TransferMessage.FileDescribed> FILE_DESCRIBED = new Topic<>("local.file-described");
 
     /** The torrent verticle answers with the model's files, begun in the store, the first part first. */
-    public static final Ask<Local.OpenTorrent, List<Metainfo>> OPEN_TORRENT = new Ask<>("local.open-torrent");
+    public static final Ask<TransferMessage.OpenTorrent, List<Metainfo>> OPEN_TORRENT = new Ask<>("local.open-torrent");
 
     /** The torrent verticle answers with the hybrid torrent of the whole file with this pieces root or info-hash, and where it is seeded. */
     public static final Ask<Hash256, TorrentLink> LINK_OF = new Ask<>("local.link-of");
@@ -95,13 +95,13 @@ public final class BusAddresses {
     public static final Ask<Hash256, String> TORRENT_SOURCES = new Ask<>("local.torrent-sources");
 
     /** The piece fetcher listens. */
-    public static final Topic<Local.FetchFirst> FETCH_FIRST = new Topic<>("local.fetch-first");
+    public static final Topic<TransferMessage.FetchFirst> FETCH_FIRST = new Topic<>("local.fetch-first");
 
     /** The piece fetcher ends the download of the file with this pieces root. */
     public static final Topic<Hash256> FETCH_CANCEL = new Topic<>("local.fetch-cancel");
 
     /** The piece fetcher fails this very request of {@link #FETCH}, and goes on only for others that want the same part. */
-    public static final Topic<Local.FetchFile> FETCH_WITHDRAWN = new Topic<>("local.fetch-withdrawn");
+    public static final Topic<TransferMessage.FetchFile> FETCH_WITHDRAWN = new Topic<>("local.fetch-withdrawn");
 
     /** The piece fetcher listens: where the swarm's models lie on this machine's hub, by pieces root. */
     public static final Topic<Map<Hash256, URI>> WEB_SEEDS = new Topic<>("local.web-seeds");
@@ -136,48 +136,48 @@ public final class BusAddresses {
     public static final Ask<String, Integer> LONGEST_CONTEXT = new Ask<>("local.longest-context");
 
     /** The verticle that stored the pieces publishes it; the piece server listens. */
-    public static final Topic<Local.PiecesVerified> PIECES_VERIFIED = new Topic<>("local.pieces-verified");
+    public static final Topic<TransferMessage.PiecesVerified> PIECES_VERIFIED = new Topic<>("local.pieces-verified");
 
     /** A whole file is in the store; the piece server then seeds and announces it. */
-    public static final Topic<Local.FileStored> FILE_STORED = new Topic<>("local.file-stored");
+    public static final Topic<TransferMessage.FileStored> FILE_STORED = new Topic<>("local.file-stored");
 
     /** The piece server has begun to seed a whole file. */
-    public static final Topic<Local.FileStored> FILE_SEEDED = new Topic<>("local.file-seeded");
+    public static final Topic<TransferMessage.FileStored> FILE_SEEDED = new Topic<>("local.file-seeded");
 
     /** The piece server no longer seeds a whole file, or not under this name. */
-    public static final Topic<Local.FileStored> FILE_GONE = new Topic<>("local.file-gone");
+    public static final Topic<TransferMessage.FileStored> FILE_GONE = new Topic<>("local.file-gone");
 
     /** The scrubber publishes it; whatever serves the file or computes with it listens. */
-    public static final Topic<Local.FileDamaged> FILE_DAMAGED = new Topic<>("local.file-damaged");
+    public static final Topic<TransferMessage.FileDamaged> FILE_DAMAGED = new Topic<>("local.file-damaged");
 
     /** The piece server answers when the upload limits allow it. */
-    public static final Ask<Local.AskUpload, Local.UploadTurn> ASK_UPLOAD = new Ask<>("local.ask-upload");
+    public static final Ask<TransferMessage.AskUpload, TransferMessage.UploadTurn> ASK_UPLOAD = new Ask<>("local.ask-upload");
 
     /** The piece server expects it after each turn. */
-    public static final Topic<Local.UploadSent> UPLOAD_SENT = new Topic<>("local.upload-sent");
+    public static final Topic<TransferMessage.UploadSent> UPLOAD_SENT = new Topic<>("local.upload-sent");
 
     /** The piece server listens. */
-    public static final Topic<Local.UploadLeft> UPLOAD_LEFT = new Topic<>("local.upload-left");
+    public static final Topic<TransferMessage.UploadLeft> UPLOAD_LEFT = new Topic<>("local.upload-left");
 
     /** The DHT answers. */
-    public static final Ask<Local.FindProviders, Local.ProvidersFound> FIND_PROVIDERS =
+    public static final Ask<DhtMessage.FindProviders, DhtMessage.ProvidersFound> FIND_PROVIDERS =
             new Ask<>("local.find-providers");
 
     /** The DHT answers with the number of nodes that keep the record. */
-    public static final Ask<Local.Announce, Integer> ANNOUNCE = new Ask<>("local.announce");
+    public static final Ask<DhtMessage.Announce, Integer> ANNOUNCE = new Ask<>("local.announce");
 
     /** The DHT listens. */
-    public static final Topic<Local.Withdraw> WITHDRAW = new Topic<>("local.withdraw");
+    public static final Topic<DhtMessage.Withdraw> WITHDRAW = new Topic<>("local.withdraw");
 
     /** The shard loader answers. */
-    public static final Ask<Local.WithCache<Command.LoadShard>, Result.ShardReady> LOAD_SHARD =
+    public static final Ask<StageMessage.WithCache<Command.LoadShard>, Result.ShardReady> LOAD_SHARD =
             new Ask<>("local.load-shard");
 
     /** The shard loader answers. */
     public static final Ask<Command.UnloadShard, Result.ShardDropped> UNLOAD_SHARD = new Ask<>("local.unload-shard");
 
     /** The inference stage answers. */
-    public static final Ask<Local.WithCache<Command.ExecuteTask>, Result.TaskAccepted> EXECUTE_TASK =
+    public static final Ask<StageMessage.WithCache<Command.ExecuteTask>, Result.TaskAccepted> EXECUTE_TASK =
             new Ask<>("local.execute-task");
 
     /** The inference stage answers. */
@@ -189,79 +189,79 @@ public final class BusAddresses {
     public static final Ask<Command.ShareExperts, Result.ExpertsShared> SHARE_EXPERTS =
             new Ask<>("local.share-experts");
 
-    public static final Topic<Local.ExpertsPaged> EXPERTS_PAGED = new Topic<>("local.experts-paged");
+    public static final Topic<StageMessage.ExpertsPaged> EXPERTS_PAGED = new Topic<>("local.experts-paged");
 
     /** The inference stage answers. */
-    public static final Ask<Local.OpenStage, Local.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
+    public static final Ask<StageMessage.OpenStage, StageMessage.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
 
     /** The inference stage answers. */
-    public static final Ask<Local.AskTranscripts, AuditMessage> TRANSCRIPT = new Ask<>("local.witness");
+    public static final Ask<ProofMessage.AskTranscripts, AuditMessage> TRANSCRIPT = new Ask<>("local.witness");
 
     /** The audit verticle answers with this machine's own claim. */
     public static final Ask<AuditMessage.Recompute, SignedClaim> RECOMPUTE = new Ask<>("local.recompute");
 
     /** The audit verticle publishes it; the coordinator listens. */
-    public static final Topic<Local.VerdictsHeard> VERDICTS = new Topic<>("local.verdicts");
+    public static final Topic<ProofMessage.VerdictsHeard> VERDICTS = new Topic<>("local.verdicts");
 
     /** The inference stage answers whether the stage was open. */
-    public static final Ask<Local.CloseStage, Boolean> CLOSE_STAGE = new Ask<>("local.close-stage");
+    public static final Ask<StageMessage.CloseStage, Boolean> CLOSE_STAGE = new Ask<>("local.close-stage");
 
     /** The inference stage answers. */
-    public static final Ask<Local.AskLoaded, Local.Loaded> LOADED = new Ask<>("local.loaded");
+    public static final Ask<StageMessage.AskLoaded, StageMessage.Loaded> LOADED = new Ask<>("local.loaded");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskPlan, Local.PlanReply> PLAN = Ask.ofCoordinator("local.plan");
+    public static final Ask<StatusMessage.AskPlan, StatusMessage.PlanReply> PLAN = Ask.ofCoordinator("local.plan");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskProof, Local.Proof> PROOF = Ask.ofCoordinator("local.proof");
+    public static final Ask<ProofMessage.AskProof, ProofMessage.Proof> PROOF = Ask.ofCoordinator("local.proof");
 
     /** The coordinator answers when the generation has ended. */
     public static final Ask<Command.Generate, Result.Generated> GENERATE = Ask.ofCoordinator("local.generate");
 
     /** The coordinator publishes it. */
-    public static final Topic<Local.SwarmReady> SWARM_READY = Topic.ofCoordinator("local.swarm-ready");
+    public static final Topic<LifecycleMessage.SwarmReady> SWARM_READY = Topic.ofCoordinator("local.swarm-ready");
 
     /** The coordinator answers; the tokens follow at {@link #generation}. */
-    public static final Ask<Local.StartGeneration, Local.Admission> START_GENERATION =
+    public static final Ask<JobMessage.StartGeneration, JobMessage.Admission> START_GENERATION =
             Ask.ofCoordinator("local.start-generation");
 
     /** The coordinator answers. */
-    public static final Ask<Local.Tokenize, Local.Tokenized> TOKENIZE = Ask.ofCoordinator("local.tokenize");
+    public static final Ask<JobMessage.Tokenize, JobMessage.Tokenized> TOKENIZE = Ask.ofCoordinator("local.tokenize");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AnnouncePrompt, Local.ExpertPredictorReport> ANNOUNCE_PROMPT =
+    public static final Ask<ExpertPredictorMessage.AnnouncePrompt, ExpertPredictorMessage.ExpertPredictorReport> ANNOUNCE_PROMPT =
             Ask.ofCoordinator("local.announce-prompt");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskExpertPredictor, Local.ExpertPredictorReport> GATEKEEPER =
+    public static final Ask<ExpertPredictorMessage.AskExpertPredictor, ExpertPredictorMessage.ExpertPredictorReport> GATEKEEPER =
             Ask.ofCoordinator("local.gatekeeper");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskJournal, Local.InJournal> JOURNAL = Ask.ofCoordinator("local.journal");
+    public static final Ask<JobMessage.AskJournal, JobMessage.InJournal> JOURNAL = Ask.ofCoordinator("local.journal");
 
     /** The coordinator answers. */
     public static final Ask<Frame.AskDuty, Frame.OnDuty> DUTY = Ask.ofCoordinator("local.duty");
 
     /** The coordinator listens. */
-    public static final Topic<Local.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");
+    public static final Topic<JobMessage.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");
 
     /** The coordinator listens. */
-    public static final Topic<Local.CancelGeneration> CANCEL_GENERATION = new Topic<>("local.cancel-generation");
+    public static final Topic<JobMessage.CancelGeneration> CANCEL_GENERATION = new Topic<>("local.cancel-generation");
 
     /** The coordinator answers. */
-    public static final Ask<Local.Embed, Local.EmbedOutcome> EMBED = Ask.ofCoordinator("local.embed");
+    public static final Ask<JobMessage.Embed, JobMessage.EmbedOutcome> EMBED = Ask.ofCoordinator("local.embed");
 
     /** The coordinator's waking verticle answers whether it has woken nodes and the swarm is ready; at once where none sleeps. */
-    public static final Ask<Local.NeedNodes, Boolean> NEED_NODES = Ask.ofCoordinator("local.need-nodes");
+    public static final Ask<LifecycleMessage.NeedNodes, Boolean> NEED_NODES = Ask.ofCoordinator("local.need-nodes");
 
     /** The coordinator publishes it. */
-    public static final Topic<Local.Waiting> WAITING = Topic.ofCoordinator("local.waiting");
+    public static final Topic<JobMessage.Waiting> WAITING = Topic.ofCoordinator("local.waiting");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskSwarm, Local.SwarmState> SWARM_STATE = Ask.ofCoordinator("local.swarm-state");
+    public static final Ask<StatusMessage.AskSwarm, StatusMessage.SwarmState> SWARM_STATE = Ask.ofCoordinator("local.swarm-state");
 
     /** The coordinator answers. */
-    public static final Ask<Local.AskWork, Local.Work> WORK = Ask.ofCoordinator("local.work");
+    public static final Ask<StatusMessage.AskWork, StatusMessage.Work> WORK = Ask.ofCoordinator("local.work");
 
     /** All that changes the cluster state. */
     public static final Topic<ResidencyInput> CLUSTER_STATE_UPDATES = new Topic<>("local.picture-news");
@@ -314,18 +314,18 @@ public final class BusAddresses {
     public static final Ask<String, TorrentLink> MODEL_LINK = new Ask<>("local.model-link");
 
     /** Each verticle publishes the milestones that it reaches. */
-    public static final Topic<Local.Reached> MILESTONE = new Topic<>("local.milestone");
+    public static final Topic<LifecycleMessage.Reached> MILESTONE = new Topic<>("local.milestone");
 
     /** A process of the cluster is gone. */
-    public static final Topic<Local.MemberLost> MEMBER_LOST = new Topic<>("local.member-lost");
+    public static final Topic<LifecycleMessage.MemberLost> MEMBER_LOST = new Topic<>("local.member-lost");
 
-    public static final Topic<Local.MembersRemoved> MEMBERS_REMOVED = new Topic<>("local.members-removed");
+    public static final Topic<LifecycleMessage.MembersRemoved> MEMBERS_REMOVED = new Topic<>("local.members-removed");
 
     /** This process can no longer compute. */
-    public static final Topic<Local.DeviceLost> DEVICE_LOST = new Topic<>("local.device-lost");
+    public static final Topic<LifecycleMessage.DeviceLost> DEVICE_LOST = new Topic<>("local.device-lost");
 
     /** The guard answers whether the work was handed over. */
-    public static final Ask<Local.Leave, Boolean> LEAVE = new Ask<>("local.leave");
+    public static final Ask<LifecycleMessage.Leave, Boolean> LEAVE = new Ask<>("local.leave");
 
     /** The HTTP server answers how many requests were open. */
     public static final Ask<RequestIntakeMode, Integer> INTAKE = new Ask<>("local.intake");
@@ -337,7 +337,7 @@ public final class BusAddresses {
     public static final Ask<Order<?>, Reply> ORDER = new Ask<>("local.order");
 
     /** A person's link gives a device its key. */
-    public static final Ask<Local.RedeemLink, Local.DeviceKey> REDEEM_LINK = new Ask<>("local.redeem-link");
+    public static final Ask<EntranceMessage.RedeemLink, EntranceMessage.DeviceKey> REDEEM_LINK = new Ask<>("local.redeem-link");
 
     /** Another member asks what this machine can hold, and how fast it is. */
     public static final Ask<MemberOrder.Capacity, Reply.Capacity> CAPACITY = new Ask<>("local.capacity");
@@ -354,33 +354,33 @@ public final class BusAddresses {
      * A machine with a page answers once its listeners agree with its people and its address. Ask with true after adding a person here:
      * an administrator then makes the swarm's authority, if there is none.
      */
-    public static final Ask<Boolean, Local.Entrance> ENTRANCE = new Ask<>("local.entrance");
+    public static final Ask<Boolean, EntranceMessage.Entrance> ENTRANCE = new Ask<>("local.entrance");
 
     /** Another member tells where it serves the page, and may ask for a certificate. */
-    public static final Ask<Local.EntranceOrder, MemberOrder.Entrance> ENTRANCE_ORDER =
+    public static final Ask<EntranceMessage.EntranceOrder, MemberOrder.Entrance> ENTRANCE_ORDER =
             new Ask<>("local.entrance-order");
 
     /** The inference stage measures its bytes per second for the tensor type of this name. */
     public static final Ask<String, Long> PROBE_SPEED = new Ask<>("local.probe-speed");
 
     /** Published when this process begins to compute or takes a request, after a pause. */
-    public static final Topic<Local.Busy> BUSY = new Topic<>("local.busy");
+    public static final Topic<LifecycleMessage.Busy> BUSY = new Topic<>("local.busy");
 
     /** Published when this node is told to load layers. */
     public static final Topic<Command.LoadShard> LOADING = new Topic<>("local.loading");
 
     /** The inference stage answers, if that is the pipeline's coordinator. */
-    public static final Ask<Local.StageOfPipeline, StageSessions> STAGE_SESSIONS = new Ask<>("local.stage-sessions");
+    public static final Ask<StageMessage.StageOfPipeline, StageSessions> STAGE_SESSIONS = new Ask<>("local.stage-sessions");
 
     public static final Ask<Boolean, SpareKvBackups> SPARE_BACKUPS = new Ask<>("local.spare-backups");
 
     /** The inference stage answers, if all layers of the model with this root are open. */
-    public static final Ask<Local.AskWholeModel, WholeModel> WHOLE_MODEL = new Ask<>("local.whole-model");
+    public static final Ask<StageMessage.AskWholeModel, WholeModel> WHOLE_MODEL = new Ask<>("local.whole-model");
 
     private BusAddresses() {}
 
     /** The coordinator publishes the tokens and the end of one generation here. */
-    public static Topic<Local.GenerationNews> generation(String id) {
+    public static Topic<JobMessage.GenerationNews> generation(String id) {
         return new Topic<>("local.generation." + id);
     }
 

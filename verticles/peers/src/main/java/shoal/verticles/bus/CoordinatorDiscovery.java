@@ -16,7 +16,7 @@ public final class CoordinatorDiscovery {
 
     /** Returns all but this process. */
     public static Future<List<Contact>> listed(CommandBus bus, String cluster, NodeId self) {
-        return bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(DhtKeys.cluster(cluster)))
+        return bus.ask(BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(DhtKeys.cluster(cluster)))
                 .map(found -> among(found.records(), self));
     }
 

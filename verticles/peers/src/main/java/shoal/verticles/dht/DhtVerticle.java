@@ -32,7 +32,8 @@ import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
@@ -75,7 +76,7 @@ public final class DhtVerticle extends VerticleBase {
     private StateMachineDriver<Dht.Input, Dht.Effect> driver;
     private Dht dht;
 
-    private record Query(Promise<Local.ProvidersFound> done, Map<NodeId, SignedRecord> records) {}
+    private record Query(Promise<DhtMessage.ProvidersFound> done, Map<NodeId, SignedRecord> records) {}
 
     public DhtVerticle(PeerNetwork endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
         this(endpoint, bus, bootstrap, cluster, role, InstantSource.system());
@@ -247,8 +248,8 @@ public final class DhtVerticle extends VerticleBase {
         stream.onClose(() -> asked.remove(id));
     }
 
-    private Future<Local.ProvidersFound> findProviders(Local.FindProviders question) {
-        Promise<Local.ProvidersFound> done = Promise.promise();
+    private Future<DhtMessage.ProvidersFound> findProviders(DhtMessage.FindProviders question) {
+        Promise<DhtMessage.ProvidersFound> done = Promise.promise();
         long id = nextQuery++;
         queries.put(id, new Query(done, new LinkedHashMap<>()));
         driver.feed(new Dht.FindProviders(question.key(), id));
@@ -256,7 +257,7 @@ public final class DhtVerticle extends VerticleBase {
     }
 
     /** Answered when the first round of telling is over; at once while there is no peer to tell. */
-    private Future<Integer> announce(Local.Announce wish) {
+    private Future<Integer> announce(DhtMessage.Announce wish) {
         driver.feed(new Dht.Announce(wish.key(), wish.payload()));
         if (dht.contactCount() == 0) {
             return Future.succeededFuture(0);
@@ -297,7 +298,7 @@ public final class DhtVerticle extends VerticleBase {
                 Query query = queries.remove(id);
                 if (query != null) {
                     query.done()
-                            .tryComplete(new Local.ProvidersFound(
+                            .tryComplete(new DhtMessage.ProvidersFound(
                                     List.copyOf(query.records().values())));
                 }
             }
@@ -307,7 +308,7 @@ public final class DhtVerticle extends VerticleBase {
                     announcedCluster = true;
                     bus.tell(
                             BusAddresses.MILESTONE,
-                            new Local.Reached(
+                            new LifecycleMessage.Reached(
                                     StartupMilestone.DHT_JOINED,
                                     "joined the DHT and announced itself; " + holders + " peers keep the record"));
                 }

@@ -34,7 +34,9 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
@@ -168,7 +170,7 @@ public final class MembershipVerticle extends VerticleBase {
 
     private void changed() {
         List<NodeId> now = memberIds();
-        var removed = new Local.MembersRemoved(
+        var removed = new LifecycleMessage.MembersRemoved(
                 members.stream().filter(id -> !now.contains(id)).toList());
         members = now;
         unanswered.retainAll(now);
@@ -189,7 +191,7 @@ public final class MembershipVerticle extends VerticleBase {
             byte[] role = book.admission().role(Role.NODE).text().getBytes(StandardCharsets.UTF_8);
             bus.ask(
                     BusAddresses.ANNOUNCE,
-                    new Local.Announce(DhtKeys.cluster(book.roster().charter().cluster()), role));
+                    new DhtMessage.Announce(DhtKeys.cluster(book.roster().charter().cluster()), role));
             peers.connected()
                     .onSuccess(all -> all.stream()
                             .filter(peer -> !peer.has(Feature.MACHINE) && peer.role() != Role.CLIENT)
@@ -312,7 +314,7 @@ public final class MembershipVerticle extends VerticleBase {
             case MemberOrder.CancelRequests order -> bus.ask(BusAddresses.CANCEL_REQUESTS, order);
             case MemberOrder.Entrance order -> {
                 older.hear(peer, order);
-                yield bus.ask(BusAddresses.ENTRANCE_ORDER, new Local.EntranceOrder(peer.id(), order));
+                yield bus.ask(BusAddresses.ENTRANCE_ORDER, new EntranceMessage.EntranceOrder(peer.id(), order));
             }
             case MemberOrder.People order ->
                 vertx.executeBlocking(

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import shoal.codec.command.CommandException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.EntranceMessage;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
@@ -23,17 +23,17 @@ record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessag
     /** The administrator's side. It blocks. */
     Reply.PeopleNews answer(PeerConnection peer, MemberOrder.People wish, String ticket) throws IOException {
         messages.hear(peer, wish.lists(), null);
-        Local.DeviceKey given = redeemHere(ticket, Objects.requireNonNullElse(wish.device(), ""));
+        EntranceMessage.DeviceKey given = redeemHere(ticket, Objects.requireNonNullElse(wish.device(), ""));
         return new Reply.PeopleNews(given.key(), given.name(), messages.lists(), null);
     }
 
-    private Local.DeviceKey redeemHere(String ticket, String device) throws IOException {
+    private EntranceMessage.DeviceKey redeemHere(String ticket, String device) throws IOException {
         PeopleKeys.Given given = new PeopleKeys(book.people()).redeem(ticket, device);
-        return new Local.DeviceKey(given.secret(), given.person().name());
+        return new EntranceMessage.DeviceKey(given.secret(), given.person().name());
     }
 
     /** Completes once this machine takes the key. */
-    Future<Local.DeviceKey> redeem(Local.RedeemLink wish) {
+    Future<EntranceMessage.DeviceKey> redeem(EntranceMessage.RedeemLink wish) {
         if (book.isAdministrator()) {
             return peers.vertx().executeBlocking(() -> redeemHere(wish.ticket(), wish.device()), false);
         }
@@ -49,7 +49,7 @@ record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessag
                         .sendTo(peer, TIMEOUT)
                         .compose(told -> peers.vertx().executeBlocking(() -> {
                             messages.hear(peer, told.lists(), null);
-                            return new Local.DeviceKey(
+                            return new EntranceMessage.DeviceKey(
                                     Objects.requireNonNull(told.key()), Objects.requireNonNull(told.name()));
                         })))
                 .recover(

@@ -23,7 +23,9 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.lan.WakeOnLan;
 import shoal.verticles.peer.PeerConnection;
@@ -81,7 +83,7 @@ public final class Sleepers extends VerticleBase {
         bus.answerLocally(BusAddresses.NEED_NODES, wish -> need(wish.waits()));
         peers.onPeer(peer -> askOffer(peer, OFFER_TIMEOUT));
         bus.listen(BusAddresses.SWARM_READY, ready -> {
-            computed = ready.stages().stream().map(Local.StageOf::node).collect(Collectors.toSet());
+            computed = ready.stages().stream().map(LifecycleMessage.StageOf::node).collect(Collectors.toSet());
             driver.feed(new Waking.Input.Ready());
             // A node may have connected before it could answer.
             peers.connected().onSuccess(all -> all.forEach(peer -> askOffer(peer, OFFER_TIMEOUT)));
@@ -140,8 +142,8 @@ public final class Sleepers extends VerticleBase {
         }
     }
 
-    private Future<Local.SwarmState> state() {
-        return bus.ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(false));
+    private Future<StatusMessage.SwarmState> state() {
+        return bus.ask(BusAddresses.SWARM_STATE, new StatusMessage.AskSwarm(false));
     }
 
     private void probe() {
@@ -194,12 +196,12 @@ public final class Sleepers extends VerticleBase {
                 LOG.info("{}", reason);
                 ownReason = reason;
 
-                bus.tell(BusAddresses.WAITING, new Local.Waiting(reason, true));
+                bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(reason, true));
                 held.forEach(request -> request.waits().accept(reason));
             }
             case Waking.Effect.Over(boolean isReady) -> {
                 if (!ownReason.isEmpty()) {
-                    bus.tell(BusAddresses.WAITING, new Local.Waiting(isReady ? "" : coordinatorsReason, true));
+                    bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(isReady ? "" : coordinatorsReason, true));
                     if (!isReady) {
                         LOG.warn(
                                 !wasSent

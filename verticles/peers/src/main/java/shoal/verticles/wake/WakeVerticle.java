@@ -12,7 +12,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.lan.WakeOnLan;
@@ -63,7 +63,7 @@ public final class WakeVerticle extends VerticleBase {
             stream.onFrame(_ -> stream.reset()); // A stream carries one question.
 
             if (frame instanceof Frame.NeedNodes) {
-                var wish = new Local.NeedNodes(reason -> stream.send(new Frame.WakingNodes(reason)));
+                var wish = new LifecycleMessage.NeedNodes(reason -> stream.send(new Frame.WakingNodes(reason)));
                 answer(
                         stream,
                         Future.all(bus.coordinators().stream()

@@ -14,7 +14,7 @@ import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.quic.QuicEndpoint;
@@ -49,7 +49,7 @@ class DhtVerticleTest {
                     .await();
             error.set(0);
             log.awaitLine("the clock jumped by -86... s.*");
-            ProviderRecord own = bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(DhtKeys.cluster("c")))
+            ProviderRecord own = bus.ask(BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(DhtKeys.cluster("c")))
                     .await()
                     .records()
                     .getFirst()

@@ -18,7 +18,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -78,16 +78,16 @@ class WakeVerticleTest {
                                 .compose(_ -> coordinator.connect(node.contact()));
                     })
                     .await();
-            bus.tell(BusAddresses.SWARM_READY, new Local.SwarmReady("m", List.of(), List.of()));
+            bus.tell(BusAddresses.SWARM_READY, new LifecycleMessage.SwarmReady("m", List.of(), List.of()));
             log.awaitLine("node .* may sleep; .*");
         }
         node.close().await();
         assertThrows(
                 CommandBus.LocalFailure.class,
-                () -> bus.ask(BusAddresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
+                () -> bus.ask(BusAddresses.NEED_NODES, new LifecycleMessage.NeedNodes(_ -> {}))
                         .await());
-        bus.tell(BusAddresses.MEMBERS_REMOVED, new Local.MembersRemoved(List.of(node.nodeId())));
-        assertFalse(bus.ask(BusAddresses.NEED_NODES, new Local.NeedNodes(_ -> {})).await());
+        bus.tell(BusAddresses.MEMBERS_REMOVED, new LifecycleMessage.MembersRemoved(List.of(node.nodeId())));
+        assertFalse(bus.ask(BusAddresses.NEED_NODES, new LifecycleMessage.NeedNodes(_ -> {})).await());
     }
 
     private QuicEndpoint open(Role role) {

@@ -18,7 +18,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -82,7 +82,7 @@ public final class AuditVerticle extends VerticleBase {
                     AuditMessage.StopTranscribing _,
                     AuditMessage.AskClaim _,
                     AuditMessage.AskRows _ ->
-                bus.ask(BusAddresses.TRANSCRIPT, new Local.AskTranscripts(from.id(), question));
+                bus.ask(BusAddresses.TRANSCRIPT, new ProofMessage.AskTranscripts(from.id(), question));
             case AuditMessage.Recompute wish -> {
                 requireCoordinator(from);
                 boolean mayFetch =
@@ -119,6 +119,6 @@ public final class AuditVerticle extends VerticleBase {
         if (!verdicts.isEmpty()) {
             logged = Set.copyOf(verdicts);
         }
-        bus.tell(BusAddresses.VERDICTS, new Local.VerdictsHeard(judge, verdicts));
+        bus.tell(BusAddresses.VERDICTS, new ProofMessage.VerdictsHeard(judge, verdicts));
     }
 }

@@ -34,7 +34,7 @@ import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.AuxiliaryFileFetch;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -107,16 +107,16 @@ final class Auditor {
                 .compose(isHere -> isHere || mayFetch
                         ? bus.ask(
                                 BusAddresses.FETCH,
-                                new Local.FetchFile(
+                                new TransferMessage.FetchFile(
                                         wish.weights(),
                                         Metainfo.checkName(wish.fileName()),
                                         List.of(),
-                                        new Local.Part.Layers(setup.layers()),
+                                        new TransferMessage.Part.Layers(setup.layers()),
                                         wish.fileSize(),
                                         null))
                         : Future.failedFuture(
                                 "it lacks layers " + setup.layers() + ", and its profile lets it fetch none"))
-                .map(Local.FileFetched::path);
+                .map(TransferMessage.FileFetched::path);
     }
 
     private Layers layers(AuditMessage.Recompute wish, @Nullable Path fetched, List<Path> overlays) throws IOException {

@@ -27,7 +27,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -137,11 +137,11 @@ public final class CommandVerticle extends VerticleBase {
             case Command.Trace trace -> bus.ask(BusAddresses.TRACE, trace);
             case Command.LoadShard load -> {
                 bus.tell(BusAddresses.LOADING, load);
-                yield bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
+                yield bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
             }
             case Command.UnloadShard unload -> bus.ask(BusAddresses.UNLOAD_SHARD, unload);
             case Command.ExecuteTask task ->
-                bus.ask(BusAddresses.EXECUTE_TASK, new Local.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
+                bus.ask(BusAddresses.EXECUTE_TASK, new StageMessage.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
             case Command.StandBy stand -> bus.ask(BusAddresses.STAND_BY, stand);
             case Command.ShareExperts order -> bus.ask(BusAddresses.SHARE_EXPERTS, order);
             case Command.Generate generate -> bus.ask(BusAddresses.GENERATE, generate);
@@ -176,13 +176,13 @@ public final class CommandVerticle extends VerticleBase {
         return new Result.Files(files);
     }
 
-    private Future<List<Local.LoadedShard>> loaded() {
+    private Future<List<StageMessage.LoadedShard>> loaded() {
         return role != Role.NODE
                 ? Future.succeededFuture(List.of())
-                : bus.ask(BusAddresses.LOADED, new Local.AskLoaded()).map(Local.Loaded::shards);
+                : bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded()).map(StageMessage.Loaded::shards);
     }
 
-    private Result capabilities(Offer machine, List<Local.LoadedShard> loaded, List<Result.Link> links) {
+    private Result capabilities(Offer machine, List<StageMessage.LoadedShard> loaded, List<Result.Link> links) {
         List<Result.LoadedShard> shards = loaded.stream()
                 .map(shard -> new Result.LoadedShard(
                         shard.shardId() == null ? 0 : shard.shardId(),

@@ -25,7 +25,7 @@ import shoal.codec.serving.LayerHolders;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Surroundings;
 import shoal.codec.wire.ActivationType;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.groups.TensorParallelTrust;
 import shoal.verticles.coordinator.model.DraftThread;
@@ -88,7 +88,7 @@ record CoordinatorLookups(
                 embedder != null
                         ? null
                         : new Coordinator.WarmUp(
-                                model.encode(new Local.Prompt.Text(WARM_UP_PROMPT), true, true),
+                                model.encode(new JobMessage.Prompt.Text(WARM_UP_PROMPT), true, true),
                                 model.manifest().shards().stream()
                                         .mapToLong(ModelManifest.Shard::size)
                                         .sum(),

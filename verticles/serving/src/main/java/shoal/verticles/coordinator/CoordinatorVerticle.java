@@ -32,7 +32,8 @@ import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Provenance;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
@@ -218,7 +219,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     public Future<?> stop() {
         // The machine's connections may outlast this coordinator, so its clients and stages are told.
         driver.feedNow(new EngineInput.Close(ErrorCode.NOT_READY, "this coordinator has ended. Ask again."));
-        bus.tell(BusAddresses.WAITING, new Local.Waiting("", false));
+        bus.tell(BusAddresses.WAITING, new JobMessage.Waiting("", false));
         stopped = true;
         loading.end();
         bus.tell(BusAddresses.COORDINATES, "");
@@ -370,7 +371,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         }
     }
 
-    private List<Local.GroupState> groups() {
+    private List<StatusMessage.GroupState> groups() {
         Pipeline through = driver.ready();
         return through == null ? List.of() : TensorParallelStatus.of(upkeep.groups().formed(), through);
     }

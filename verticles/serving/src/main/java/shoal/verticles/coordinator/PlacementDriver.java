@@ -40,7 +40,9 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
@@ -232,7 +234,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     /** How layers would be placed now, and what each node is worth. @throws CommandException if the model is not known yet */
-    Future<Local.PlanReply> plan(@Nullable Integer sequences) {
+    Future<StatusMessage.PlanReply> plan(@Nullable Integer sequences) {
         ServedModel known = driver.model();
         if (known == null) {
             throw new CommandException(driver.whyNotReady());
@@ -244,7 +246,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     /** Groups are told for the running pipeline, unless the plan is for another demand. */
-    private Future<Local.PlanReply> report(PlacementService.Planned planned, int sequences) {
+    private Future<StatusMessage.PlanReply> report(PlacementService.Planned planned, int sequences) {
         TensorParallelPlanning.Layout running = layout();
         TensorParallelPlanning.Layout layout = running != null && running.sequences() == sequences
                 ? running
@@ -269,13 +271,13 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                         .map(node -> node.node().toHex())
                         .toList());
         if (planned.mixture() != null && planned.mixture().chosen().kind() != MixturePlanner.Kind.LAYERS) {
-            return Future.succeededFuture(new Local.PlanReply(report));
+            return Future.succeededFuture(new StatusMessage.PlanReply(report));
         }
         return groups.report(layout, planned.question()).map(choices -> {
             if (!choices.isEmpty()) {
                 report.put("choices", choices);
             }
-            return new Local.PlanReply(report);
+            return new StatusMessage.PlanReply(report);
         });
     }
 
@@ -421,7 +423,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
             case UpkeepEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
             case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes, state().idleBounds());
             case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
-            case UpkeepEffect.Waiting(String reason) -> bus.tell(BusAddresses.WAITING, new Local.Waiting(reason, false));
+            case UpkeepEffect.Waiting(String reason) -> bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(reason, false));
             case UpkeepEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
             case UpkeepEffect.Try _, UpkeepEffect.TryWithAnswers _, UpkeepEffect.Use _, UpkeepEffect.Suspend _ ->
@@ -534,19 +536,19 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         Standing planned = use.planned();
         LOG.info("ready: {} on {}", known.name(), way);
         reached(StartupMilestone.SWARM_READY, "the swarm is ready: a canary token passed through every stage");
-        var stages = new ArrayList<Local.StageOf>();
-        var spares = new ArrayList<Local.StageOf>();
+        var stages = new ArrayList<LifecycleMessage.StageOf>();
+        var spares = new ArrayList<LifecycleMessage.StageOf>();
         for (int shard = 0; shard < way.cut().size(); shard++) {
             LayerRange layers = way.cut().get(shard);
-            stages.add(new Local.StageOf(way.nodes().get(shard), layers));
-            planned.holders().get(shard).stream().skip(1).forEach(node -> spares.add(new Local.StageOf(node, layers)));
+            stages.add(new LifecycleMessage.StageOf(way.nodes().get(shard), layers));
+            planned.holders().get(shard).stream().skip(1).forEach(node -> spares.add(new LifecycleMessage.StageOf(node, layers)));
         }
-        bus.tell(BusAddresses.SWARM_READY, new Local.SwarmReady(known.name(), stages, spares));
+        bus.tell(BusAddresses.SWARM_READY, new LifecycleMessage.SwarmReady(known.name(), stages, spares));
         groups.review();
     }
 
     private void reached(StartupMilestone milestone, String text) {
-        bus.tell(BusAddresses.MILESTONE, new Local.Reached(milestone, text));
+        bus.tell(BusAddresses.MILESTONE, new LifecycleMessage.Reached(milestone, text));
     }
 
     private ServedModel known() {

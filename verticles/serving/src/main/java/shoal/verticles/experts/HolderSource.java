@@ -34,7 +34,8 @@ import shoal.codec.holders.Source;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.PeerRefusedException;
 
 /** Brings a stage's experts from the source that is measured to be fastest, or has their holder compute them. */
@@ -107,7 +108,7 @@ public final class HolderSource implements ExpertSource {
     }
 
     /** What has happened since the last call; null if nothing has. */
-    public Local.@Nullable ExpertsPaged news() {
+    public StageMessage.@Nullable ExpertsPaged news() {
         return map.take(held().layers());
     }
 
@@ -239,7 +240,7 @@ public final class HolderSource implements ExpertSource {
                 int first = (int) (range.offset() / file.pieceLength());
                 int last = (int) ((range.end() - 1) / file.pieceLength());
                 network.bus()
-                        .tell(BusAddresses.FETCH_FIRST, new Local.FetchFirst(file.piecesRoot(), first, last - first + 1));
+                        .tell(BusAddresses.FETCH_FIRST, new TransferMessage.FetchFirst(file.piecesRoot(), first, last - first + 1));
             }
         }
         return network.store()

@@ -31,7 +31,7 @@ import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.holders.HolderTable;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.store.DownloadingFile;
 import shoal.verticles.store.StoredFile;
@@ -172,7 +172,7 @@ public final class NodeExperts {
      * @throws IllegalArgumentException if the limit is less than a token needs
      */
     public synchronized @Nullable Limits limitsFor(
-            Local.OpenStage wish, ExpertRegistry experts, long spareBytes, long fillBytes) {
+            StageMessage.OpenStage wish, ExpertRegistry experts, long spareBytes, long fillBytes) {
         if (experts.isEmpty() || !pages()) {
             return null;
         }
@@ -195,7 +195,7 @@ public final class NodeExperts {
     }
 
     /** Another cut of the same layers is dropped once the new one computes. */
-    private Stream<HeldStage> staying(Local.OpenStage wish) {
+    private Stream<HeldStage> staying(StageMessage.OpenStage wish) {
         return stages.stream()
                 .filter(stage -> stage.cache() != null && !stage.overlaps(wish.piecesRoot(), wish.layers()));
     }
@@ -208,7 +208,7 @@ public final class NodeExperts {
     }
 
     /** What the node's other stages would give up for a new one. */
-    public long yieldedBytes(Local.OpenStage wish, Limits limits) {
+    public long yieldedBytes(StageMessage.OpenStage wish, Limits limits) {
         return limitBytes == 0 ? 0 : Math.max(0, cachedBytes(staying(wish)) + limits.shareBytes() - limits.mostBytes());
     }
 
@@ -219,8 +219,8 @@ public final class NodeExperts {
         return new Limits(Math.min(most, share.bytesIn(experts) + least), most);
     }
 
-    private static Presence presence(Local.OpenStage wish) {
-        Local.Coming coming = wish.coming();
+    private static Presence presence(StageMessage.OpenStage wish) {
+        StageMessage.Coming coming = wish.coming();
         List<ByteRange> here = wish.here();
         if (coming != null) {
             return coming::holds;
@@ -237,7 +237,7 @@ public final class NodeExperts {
      * @param limits null if the experts are mapped
      * @return null for a dense stage, and on a device
      */
-    public @Nullable HeldStage open(Local.OpenStage wish, ModelFile file, @Nullable Limits limits) throws IOException {
+    public @Nullable HeldStage open(StageMessage.OpenStage wish, ModelFile file, @Nullable Limits limits) throws IOException {
         ExpertRegistry whole = ExpertRegistry.of(file.header());
         ExpertRegistry experts = whole.within(wish.layers());
         if (experts.isEmpty() || !pages()) {
@@ -249,7 +249,7 @@ public final class NodeExperts {
         var reader = new DiskExperts(
                 file, DiskExperts.outgrowsPageCache(file.sizeBytes(), limits.shareBytes(), machine.physicalBytes()));
         HolderSource holders = holderSource(wish, whole, reader);
-        Local.Coming coming = wish.coming();
+        StageMessage.Coming coming = wish.coming();
         var cache = new ExpertCache(
                 experts,
                 limits.mostBytes(),
@@ -272,7 +272,7 @@ public final class NodeExperts {
         return stage;
     }
 
-    private @Nullable HolderSource holderSource(Local.OpenStage wish, ExpertRegistry whole, DiskExperts reader)
+    private @Nullable HolderSource holderSource(StageMessage.OpenStage wish, ExpertRegistry whole, DiskExperts reader)
             throws IOException {
         HolderNetwork holders = network;
         StoredFile stored =
@@ -293,7 +293,7 @@ public final class NodeExperts {
         return source;
     }
 
-    private static ExpertSource arriving(ExpertRegistry experts, Local.Coming coming, DiskExperts disk) {
+    private static ExpertSource arriving(ExpertRegistry experts, StageMessage.Coming coming, DiskExperts disk) {
         return new ExpertSource() {
             @Override
             public void read(ExpertId id, ExpertBuffer into) throws IOException {

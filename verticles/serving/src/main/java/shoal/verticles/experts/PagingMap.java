@@ -14,7 +14,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.holders.Source;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 
 /**
  * Notes what happens to a stage's experts, one letter each: {@code .} is absent, {@code o} in memory, {@code H} a hit, and {@code C} computed
@@ -86,7 +86,7 @@ final class PagingMap implements ExpertEvent.Listener {
     }
 
     /** What has happened since the last call; null if nothing has. */
-    synchronized Local.@Nullable ExpertsPaged take(LayerRange layers) {
+    synchronized StageMessage.@Nullable ExpertsPaged take(LayerRange layers) {
         if (!changed) {
             return null;
         }
@@ -99,7 +99,7 @@ final class PagingMap implements ExpertEvent.Listener {
         int width = registry.expertsPerLayer();
         var named = new TreeMap<String, Long>();
         counts.forEach((name, count) -> named.put(name.toLowerCase(Locale.ROOT), count));
-        return new Local.ExpertsPaged(
+        return new StageMessage.ExpertsPaged(
                 layers,
                 IntStream.range(0, letters.length / width)
                         .mapToObj(row -> all.substring(row * width, (row + 1) * width))

@@ -25,7 +25,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.mesh.MeshPort;
@@ -95,7 +95,7 @@ public final class GroupVerticle extends VerticleBase {
     }
 
     /** A helper joins again at the next orders, and fetches the rows that it has lost. */
-    private void damaged(Local.FileDamaged news) {
+    private void damaged(TransferMessage.FileDamaged news) {
         memberships.entrySet().removeIf(each -> {
             boolean over = news.wasInUse()
                     && each.getValue() instanceof TensorParallelWorker

@@ -29,7 +29,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.store.StoredFile;
 
@@ -65,8 +65,8 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
         this.rank = rank;
         this.kernels = kernels;
         this.unwanted = unwanted;
-        if (checked(new Local.Part.Header()).filter(StoredFile::isWhole).isEmpty()) {
-            fetch(new Local.Part.Header());
+        if (checked(new TransferMessage.Part.Header()).filter(StoredFile::isWhole).isEmpty()) {
+            fetch(new TransferMessage.Part.Header());
         }
         file = ModelFile.openSparse(
                 stored().orElseThrow(() -> new IOException(group.name() + " is not in this node's store"))
@@ -85,7 +85,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
         return around.store().find(group.file());
     }
 
-    private Optional<StoredFile> checked(Local.Part part) {
+    private Optional<StoredFile> checked(TransferMessage.Part part) {
         try {
             return stored().isEmpty()
                     ? Optional.empty()
@@ -165,17 +165,17 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
             noted.addAll(ranges);
             return;
         }
-        StoredFile here = checked(new Local.Part.Ranges(ranges)).orElse(null);
+        StoredFile here = checked(new TransferMessage.Part.Ranges(ranges)).orElse(null);
         if (here == null || !ranges.stream().allMatch(range -> here.holds(range.offset(), range.size()))) {
-            fetch(new Local.Part.Ranges(ranges));
+            fetch(new TransferMessage.Part.Ranges(ranges));
         }
     }
 
-    private void fetch(Local.Part part) {
+    private void fetch(TransferMessage.Part part) {
         if (unwanted.getAsBoolean()) {
             throw new CancellationException("the group has ended");
         }
-        var wish = new Local.FetchFile(
+        var wish = new TransferMessage.FetchFile(
                 group.file(),
                 Metainfo.checkName(group.name()),
                 List.of(group.members().getFirst()),

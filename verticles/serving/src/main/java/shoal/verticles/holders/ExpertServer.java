@@ -23,7 +23,7 @@ import shoal.codec.holders.RangeProof;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderClient;
@@ -112,7 +112,7 @@ final class ExpertServer implements AutoCloseable {
             }
             NodeId peer = stream.peer().id();
             if (isLimited && streamsOf(peer, following.keySet()) == 0) {
-                network.bus().tell(BusAddresses.UPLOAD_LEFT, new Local.UploadLeft(uploadName(peer)));
+                network.bus().tell(BusAddresses.UPLOAD_LEFT, new TransferMessage.UploadLeft(uploadName(peer)));
             }
         }
     }
@@ -207,9 +207,9 @@ final class ExpertServer implements AutoCloseable {
             return sending.get();
         }
         return network.bus()
-                .ask(BusAddresses.ASK_UPLOAD, new Local.AskUpload(uploadName(peer), bytes))
+                .ask(BusAddresses.ASK_UPLOAD, new TransferMessage.AskUpload(uploadName(peer), bytes))
                 .compose(turn -> sending.get()
-                        .andThen(_ -> network.bus().tell(BusAddresses.UPLOAD_SENT, new Local.UploadSent(turn.ticket()))));
+                        .andThen(_ -> network.bus().tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(turn.ticket()))));
     }
 
     private static String uploadName(NodeId peer) {

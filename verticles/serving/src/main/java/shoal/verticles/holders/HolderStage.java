@@ -9,7 +9,7 @@ import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertRegistry;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.store.StoredFile;
@@ -21,7 +21,7 @@ record HolderStage(ModelFile file, Stage stage, HeldStage held) {
         ModelFile file = ModelFile.openSparse(stored.path(), stored::holds);
         HeldStage held = null;
         try {
-            var wish = new Local.OpenStage(
+            var wish = new StageMessage.OpenStage(
                     stored.path(),
                     stored.piecesRoot(),
                     stored.metainfo().infoHash().hash(),

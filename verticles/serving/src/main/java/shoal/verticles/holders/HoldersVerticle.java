@@ -20,7 +20,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.experts.HeldStage;
@@ -141,7 +141,7 @@ public final class HoldersVerticle extends VerticleBase {
     /** Connects to the peers that have pieces of the file; each new connection is followed. */
     private void search(Hash256 root) {
         endpoint.connected().onSuccess(peers -> peers.forEach(this::follow));
-        bus.ask(BusAddresses.FIND_PROVIDERS, new Local.FindProviders(root))
+        bus.ask(BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(root))
                 .onFailure(failure -> LOG.debug("no holders were looked for: {}", failure.getMessage()))
                 .onSuccess(found -> found.records().stream()
                         .map(each -> each.record().provider())

@@ -24,7 +24,7 @@ import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderNetwork;
 import shoal.verticles.experts.HolderSource;
@@ -42,7 +42,7 @@ final class ShareKeeper {
     private final HolderNetwork network;
     private final NodeExperts node;
     private final boolean mayFetch;
-    private final Set<Local.Part> fetched = ConcurrentHashMap.newKeySet();
+    private final Set<TransferMessage.Part> fetched = ConcurrentHashMap.newKeySet();
     private final Map<HeldStage, Pins> pinned = new HashMap<>();
     private @Nullable LayerRange layers;
     private @Nullable HolderStage holder;
@@ -100,10 +100,10 @@ final class ShareKeeper {
 
     /** If it is not, its parts are fetched again. */
     private boolean isSound(StoredFile file) throws IOException {
-        boolean sound = PartialFileVerifier.beforeUse(network.store(), root, new Local.Part.Header())
+        boolean sound = PartialFileVerifier.beforeUse(network.store(), root, new TransferMessage.Part.Header())
                         .verified()
                         .containsAll(file.verified())
-                && PartialFileVerifier.beforeUse(network.store(), root, new Local.Part.Layers(layersOf(file)))
+                && PartialFileVerifier.beforeUse(network.store(), root, new TransferMessage.Part.Layers(layersOf(file)))
                         .verified()
                         .containsAll(file.verified());
         if (!sound) {
@@ -120,7 +120,7 @@ final class ShareKeeper {
     private boolean isDue(StoredFile file) {
         return file.isWhole()
                 ? System.nanoTime() - retryNanos >= 0
-                : layers != null && fetched.contains(new Local.Part.Trunk(layers));
+                : layers != null && fetched.contains(new TransferMessage.Part.Trunk(layers));
     }
 
     private List<HeldStage> stages() {
@@ -134,7 +134,7 @@ final class ShareKeeper {
         if (file != null && file.isWhole() || file == null && order == null) {
             return;
         }
-        for (Local.Part part : wanted(file, order, holds)) {
+        for (TransferMessage.Part part : wanted(file, order, holds)) {
             if (!fetched.contains(part)) {
                 String name = file != null
                         ? file.metainfo().name()
@@ -143,11 +143,11 @@ final class ShareKeeper {
                 network.bus()
                         .ask(
                                 BusAddresses.FETCH,
-                                new Local.FetchFile(
+                                new TransferMessage.FetchFile(
                                         root, name, List.of(), part, order == null ? 0 : order.size(), null))
                         .onSuccess(_ -> {
                             fetched.add(part);
-                            troubled &= !(part instanceof Local.Part.Experts);
+                            troubled &= !(part instanceof TransferMessage.Part.Experts);
                         })
                         .onFailure(this::fail)
                         .onComplete(_ -> fetching = false);
@@ -157,15 +157,15 @@ final class ShareKeeper {
     }
 
     /** In the order in which they are fetched. */
-    private List<Local.Part> wanted(@Nullable StoredFile file, Command.@Nullable ShareExperts order, boolean holds)
+    private List<TransferMessage.Part> wanted(@Nullable StoredFile file, Command.@Nullable ShareExperts order, boolean holds)
             throws IOException {
-        var parts = new ArrayList<Local.Part>();
+        var parts = new ArrayList<TransferMessage.Part>();
         ExpertShare own = node.ownShare();
         if (holds || own != null && !own.isEmpty() && order != null) {
-            parts.add(new Local.Part.Header());
+            parts.add(new TransferMessage.Part.Header());
             if (file != null && fetched.contains(parts.getFirst())) {
-                parts.add(new Local.Part.Trunk(layersOf(file)));
-                parts.add(new Local.Part.Experts(layersOf(file), node.shareOf(root)));
+                parts.add(new TransferMessage.Part.Trunk(layersOf(file)));
+                parts.add(new TransferMessage.Part.Experts(layersOf(file), node.shareOf(root)));
             }
         }
         for (HeldStage stage : stages()) {
@@ -175,9 +175,9 @@ final class ShareKeeper {
                         .stream()
                                 .filter(stage.layers()::contains)
                                 .forEach(layer -> parts.add(
-                                        new Local.Part.Experts(new LayerRange(layer, layer), ExpertShare.ALL)));
+                                        new TransferMessage.Part.Experts(new LayerRange(layer, layer), ExpertShare.ALL)));
                 if (own == null) {
-                    parts.add(new Local.Part.Experts(stage.layers(), ExpertShare.ALL));
+                    parts.add(new TransferMessage.Part.Experts(stage.layers(), ExpertShare.ALL));
                 }
             }
         }

@@ -9,7 +9,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.driver.BackoffTimer;
 
 /**
@@ -78,7 +78,7 @@ final class IdleSpeedSampler {
     /** Work waits for the computing thread. */
     void workBegins() {
         if (working++ == 0 && System.nanoTime() - workedNanos > QUIET_NANOS) {
-            bus.tell(BusAddresses.BUSY, new Local.Busy());
+            bus.tell(BusAddresses.BUSY, new LifecycleMessage.Busy());
         }
         if (!answersHere) {
             answersHere = true;

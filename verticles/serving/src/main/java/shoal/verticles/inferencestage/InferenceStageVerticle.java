@@ -48,7 +48,9 @@ import shoal.codec.wire.TextBatchHead;
 import shoal.codec.wire.ToStage;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.StageMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PooledBuffer;
@@ -146,7 +148,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 wish -> (wish.coming() == null ? compute.run(() -> host.open(wish)) : openComing(wish))
                         .onSuccess(_ -> slices.opened())
                         .onFailure(this::endIfLost)
-                        .map(shard -> new Local.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
+                        .map(shard -> new StageMessage.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
         bus.listen(BusAddresses.FILE_DAMAGED, this::damaged);
         bus.listen(BusAddresses.CACHES_CLEARED, _ -> compute.execute(shelf::dropOrphans));
         followDraftModels();
@@ -177,7 +179,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             receipts.trace(wish.seconds(), System.nanoTime());
             return Future.succeededFuture(new Result.Receipts(receipts.all()));
         });
-        bus.answerLocally(BusAddresses.LOADED, _ -> vertx.executeBlocking(() -> new Local.Loaded(host.loaded())));
+        bus.answerLocally(BusAddresses.LOADED, _ -> vertx.executeBlocking(() -> new StageMessage.Loaded(host.loaded())));
         return Future.succeededFuture();
     }
 
@@ -211,8 +213,8 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** Opening waits for the download, so it gets a thread of its own while sessions keep running. */
-    private Future<Local.LoadedShard> openComing(Local.OpenStage wish) {
-        Promise<Local.LoadedShard> opened = Promise.promise();
+    private Future<StageMessage.LoadedShard> openComing(StageMessage.OpenStage wish) {
+        Promise<StageMessage.LoadedShard> opened = Promise.promise();
         var early = new EarlyUse(vertx.getOrCreateContext());
         Thread.ofPlatform().daemon().name("open-" + wish.layers()).start(() -> {
             try {
@@ -307,7 +309,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     // ------------------------------------------------------------------------------------------- set-up
 
-    private Future<Result.TaskAccepted> executeTask(Local.WithCache<Command.ExecuteTask> wish) {
+    private Future<Result.TaskAccepted> executeTask(StageMessage.WithCache<Command.ExecuteTask> wish) {
         Command.ExecuteTask task = wish.command();
         var key = new Key(task.pipeline(), task.stage());
         if (task.close()) {
@@ -345,7 +347,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** Gives all of the file's stages the KV cache that the task asks for. What they hold in another one is lost. */
-    private Future<?> switchCache(Local.WithCache<Command.ExecuteTask> wish) {
+    private Future<?> switchCache(StageMessage.WithCache<Command.ExecuteTask> wish) {
         List<Stage> stale = host.withOtherCache(wish.command().infoHash(), wish.int8());
         if (stale.isEmpty()) {
             return Future.succeededFuture();
@@ -464,7 +466,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 .paged(host.expertCache(stage), StageExpertPaging.TIMEOUT_NANOS);
     }
 
-    private Future<Stage> stageOf(Local.WithCache<Command.ExecuteTask> wish) {
+    private Future<Stage> stageOf(StageMessage.WithCache<Command.ExecuteTask> wish) {
         Command.ExecuteTask task = wish.command();
         Stage known = host.find(task.infoHash(), task.layers());
         if (known != null) {
@@ -477,7 +479,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             return Future.failedFuture(CommandException.notLoaded());
         }
         var load = new Command.LoadShard(task.shardId(), null, task.layers(), task.infoHash());
-        return bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(load, wish.int8()))
+        return bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(load, wish.int8()))
                 .map(_ -> found(task));
     }
 
@@ -497,7 +499,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         return loaded;
     }
 
-    private Future<Boolean> closeStage(Local.CloseStage wish) {
+    private Future<Boolean> closeStage(StageMessage.CloseStage wish) {
         Stage closing = host.find(wish.piecesRoot(), wish.layers());
         if (wish.damage() != null) {
             tellDamaged(member -> member.stage().stage() == closing, wish.damage());
@@ -512,7 +514,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** Closing the stages takes a moment, in which an answer could end as if it were right. */
-    private void damaged(Local.FileDamaged news) {
+    private void damaged(TransferMessage.FileDamaged news) {
         if (news.wasInUse()) {
             tellDamaged(
                     member -> host.reads(member.stage().stage(), news.usedAs()),
@@ -853,7 +855,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     /** A process whose device is lost computes nothing any more; the launcher ends it, so that others take over for good. */
     private void endIfLost(Throwable failure) {
         if (failure instanceof StageLostException) {
-            bus.tell(BusAddresses.DEVICE_LOST, new Local.DeviceLost(bounded(failure)));
+            bus.tell(BusAddresses.DEVICE_LOST, new LifecycleMessage.DeviceLost(bounded(failure)));
         }
     }
 

@@ -21,7 +21,7 @@ import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.inferencestage.StageRegistry.Open;
@@ -132,7 +132,7 @@ public final class NodeMemoryBudget {
     synchronized Reserved reserve(
             Gguf header,
             CacheFormat cache,
-            Local.OpenStage wish,
+            StageMessage.OpenStage wish,
             ExpertRegistry mixture,
             List<Open> open,
             NodeExperts experts) {

@@ -13,7 +13,7 @@ import shoal.bridge.prefix.SharedStage;
 import shoal.bridge.prefix.StageSessions;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.command.CommandException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 
 /** Lets other verticles use this node's stages between micro-batches. */
 final class SharedStageAccess {
@@ -25,7 +25,7 @@ final class SharedStageAccess {
         this.host = host;
     }
 
-    Future<WholeModel> whole(Local.AskWholeModel wish) {
+    Future<WholeModel> whole(StageMessage.AskWholeModel wish) {
         List<Stage> stages = host.allLayersOf(wish.model());
         if (stages.isEmpty() || stages.getLast().pooling() != null) {
             throw new CommandException("it does not have all layers of this model");

@@ -51,7 +51,7 @@ import shoal.codec.internal.wire.Int8Order;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Provenance;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.experts.HeldStage;
@@ -101,7 +101,7 @@ public final class StageRegistry implements AutoCloseable {
      * @param held null for a dense stage, and on a device
      */
     record Open(
-            Local.LoadedShard shard,
+            StageMessage.LoadedShard shard,
             ModelFile file,
             Stage stage,
             String kind,
@@ -462,13 +462,13 @@ public final class StageRegistry implements AutoCloseable {
      * @throws shoal.codec.base.MalformedException if it is no shard that can run here
      * @throws CommandException with {@link ErrorCode#MEMORY} if there is too little; the message names both numbers
      */
-    public Local.LoadedShard open(Local.OpenStage wish) throws IOException {
+    public StageMessage.LoadedShard open(StageMessage.OpenStage wish) throws IOException {
         return open(wish, null);
     }
 
     /** @param early the user of its first layers while later ones arrive; null for none */
-    Local.LoadedShard open(Local.OpenStage wish, @Nullable Arriving early) throws IOException {
-        Local.LoadedShard known = known(wish);
+    StageMessage.LoadedShard open(StageMessage.OpenStage wish, @Nullable Arriving early) throws IOException {
+        StageMessage.LoadedShard known = known(wish);
         if (known != null) {
             return known;
         }
@@ -490,7 +490,7 @@ public final class StageRegistry implements AutoCloseable {
                     LayerWeights.passed(file.header(), wish.layers()).stream()
                             .filter(tensor -> cache == null || !mixture.holds(tensor))
                             .toList());
-            Local.Coming coming = wish.coming();
+            StageMessage.Coming coming = wish.coming();
             DownloadingTensors tensors = coming == null
                     ? null
                     : new DownloadingTensors(file, wish.layers(), coming, early != null && computing.readsWeightsInPlace());
@@ -525,7 +525,7 @@ public final class StageRegistry implements AutoCloseable {
     }
 
     /** The stage can be found once its first layer is here, and is open with its last. */
-    private Local.LoadedShard arrive(Open coming, DownloadingTensors tensors, Arriving early) {
+    private StageMessage.LoadedShard arrive(Open coming, DownloadingTensors tensors, Arriving early) {
         Stage stage = coming.stage();
         try {
             tensors.await(layers -> {
@@ -533,7 +533,7 @@ public final class StageRegistry implements AutoCloseable {
                 find(coming);
                 early.layersCame(stage);
             });
-            Local.LoadedShard known = add(coming);
+            StageMessage.LoadedShard known = add(coming);
             if (known != coming.shard()) {
                 dismiss(coming, early, "another load has opened them");
                 close(coming.held(), coming.file());
@@ -545,8 +545,8 @@ public final class StageRegistry implements AutoCloseable {
         }
     }
 
-    private Local.LoadedShard addNow(Open whole) {
-        Local.LoadedShard known;
+    private StageMessage.LoadedShard addNow(Open whole) {
+        StageMessage.LoadedShard known;
         try {
             known = add(whole);
         } catch (IllegalStateException stops) {
@@ -601,7 +601,7 @@ public final class StageRegistry implements AutoCloseable {
         return List.copyOf(more);
     }
 
-    private Local.@Nullable LoadedShard known(Local.OpenStage wish) {
+    private StageMessage.@Nullable LoadedShard known(StageMessage.OpenStage wish) {
         for (Open known : open) {
             if (known.shard().piecesRoot().equals(wish.stageRoot())
                     && known.shard().layers().equals(wish.layers())) {
@@ -613,12 +613,12 @@ public final class StageRegistry implements AutoCloseable {
 
     /** The lock keeps stages from coming and going while they are counted. */
     private synchronized NodeMemoryBudget.Reserved reserve(
-            Gguf header, CacheFormat format, Local.OpenStage wish, ExpertRegistry mixture) {
+            Gguf header, CacheFormat format, StageMessage.OpenStage wish, ExpertRegistry mixture) {
         return memory.reserve(header, format, wish, mixture, open, experts);
     }
 
     /** It is open from now on, unless another load has opened the same meanwhile: then it is that. */
-    private synchronized Local.LoadedShard add(Open whole) {
+    private synchronized StageMessage.LoadedShard add(Open whole) {
         if (closed) {
             throw new IllegalStateException("the process stops");
         }
@@ -636,9 +636,9 @@ public final class StageRegistry implements AutoCloseable {
         return whole.shard();
     }
 
-    private Open opened(Local.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable HeldStage held) {
+    private Open opened(StageMessage.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable HeldStage held) {
         return new Open(
-                new Local.LoadedShard(
+                new StageMessage.LoadedShard(
                         wish.shardId(),
                         wish.layers(),
                         wish.stageRoot(),
@@ -713,9 +713,9 @@ public final class StageRegistry implements AutoCloseable {
         return speedMeter;
     }
 
-    private static ModelFile openFile(Local.OpenStage wish) throws IOException {
+    private static ModelFile openFile(StageMessage.OpenStage wish) throws IOException {
         List<ByteRange> here = wish.here();
-        Local.Coming coming = wish.coming();
+        StageMessage.Coming coming = wish.coming();
         if (coming != null) {
             return ModelFile.openSparse(wish.file(), coming::holds);
         }
@@ -771,7 +771,7 @@ public final class StageRegistry implements AutoCloseable {
     }
 
     /** The open shards. */
-    public List<Local.LoadedShard> loaded() {
+    public List<StageMessage.LoadedShard> loaded() {
         return open.stream().map(Open::shard).toList();
     }
 

@@ -8,14 +8,15 @@ import shoal.codec.audit.Claim;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Answers what a pipeline's coordinator asks of this node's {@link StageTranscripts}es. One event loop. */
 record TranscriptService(PeerNetwork endpoint, Profile profile, StageRegistry host, ComputeThread compute) {
     /** @param stages those of this node, each with its present task */
-    Future<AuditMessage> answer(Local.AskTranscripts wish, Map<Command.ExecuteTask, PipelineStage> stages) {
+    Future<AuditMessage> answer(ProofMessage.AskTranscripts wish, Map<Command.ExecuteTask, PipelineStage> stages) {
         var own = new HashMap<>(stages);
         own.keySet().removeIf(task -> !task.coordinator().id().equals(wish.from()));
         return switch (wish.question()) {
@@ -58,7 +59,7 @@ record TranscriptService(PeerNetwork endpoint, Profile profile, StageRegistry ho
         // weights.
         Hash256 file = host.loaded().stream()
                 .filter(shard -> host.find(shard.piecesRoot(), shard.layers()) == stage.stage())
-                .map(Local.LoadedShard::piecesRoot)
+                .map(StageMessage.LoadedShard::piecesRoot)
                 .findFirst()
                 .orElseThrow(CommandException::notLoaded);
         return stage.transcript()

@@ -12,7 +12,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 
 /** Opens links until that succeeds, so that their torrent clients are sources. It may also fetch their files whole. One event loop. */
 public final class LinkVerticle extends VerticleBase {
@@ -30,7 +30,7 @@ public final class LinkVerticle extends VerticleBase {
      * @param delay lets the layers that this process is to compute begin first
      * @param whole is called on a worker with each file that is whole
      */
-    public record Completion(Duration delay, Consumer<Local.FileFetched> whole) {}
+    public record Completion(Duration delay, Consumer<TransferMessage.FileFetched> whole) {}
 
     /** @param completion null to fetch only what others ask for */
     public LinkVerticle(CommandBus bus, List<TorrentLink> links, @Nullable Completion completion) {
@@ -55,7 +55,7 @@ public final class LinkVerticle extends VerticleBase {
 
     /** @param told the failure that was logged last */
     private void open(TorrentLink link, String told) {
-        bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link))
+        bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link))
                 .compose(
                         opened -> Future.all(opened.stream().map(this::complete).toList()))
                 .onFailure(failure -> {
@@ -75,8 +75,8 @@ public final class LinkVerticle extends VerticleBase {
         if (wanted == null) {
             return Future.succeededFuture();
         }
-        Local.Part part = file.isProvisional() ? new Local.Part.Whole() : new Local.Part.Rest();
-        return bus.ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
+        TransferMessage.Part part = file.isProvisional() ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Rest();
+        return bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     wanted.whole().accept(fetched);
                     return fetched;

@@ -35,7 +35,7 @@ import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.driver.StateMachineDriver;
 
 /**
@@ -205,7 +205,7 @@ final class DiskReconcilerDriver {
         // A machine that computes nothing does not answer.
         Set<Hash256> loaded = host.bus()
                 .await(host.bus()
-                        .ask(BusAddresses.LOADED, new Local.AskLoaded())
+                        .ask(BusAddresses.LOADED, new StageMessage.AskLoaded())
                         .map(all -> all.shards().stream()
                                 .flatMap(shard -> shard.files().stream())
                                 .collect(Collectors.toSet()))

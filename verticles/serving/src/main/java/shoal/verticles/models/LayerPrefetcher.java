@@ -34,7 +34,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.hub.DiskSpaceCheck;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerConnection;
@@ -204,7 +204,7 @@ final class LayerPrefetcher {
         var layers = new Coming();
         ModelsContext.startThread("model-layers", () -> {
             try {
-                fetch(files, new Local.Part.Layers(order.layers()), layers);
+                fetch(files, new TransferMessage.Part.Layers(order.layers()), layers);
             } catch (IOException | RuntimeException failure) {
                 layers.failure = ModelsContext.reason(failure);
             } finally {
@@ -214,8 +214,8 @@ final class LayerPrefetcher {
         return layers;
     }
 
-    private void fetch(ModelFiles files, Local.Part part, Coming layers) throws IOException {
-        host.bus().await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(files.weights(), new Local.Part.Header())));
+    private void fetch(ModelFiles files, TransferMessage.Part part, Coming layers) throws IOException {
+        host.bus().await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(files.weights(), new TransferMessage.Part.Header())));
         StoredFile here = host.store().find(files.root()).orElseThrow();
         Bitfield pieces = RequiredPieces.of(here, part).pieces();
         long lacking = pieces.minus(here.verified()).sizeIn(here.metainfo().pieces());

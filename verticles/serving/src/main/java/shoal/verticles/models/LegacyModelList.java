@@ -17,7 +17,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
@@ -56,7 +56,7 @@ record LegacyModelList(ModelsContext host, PeerNetwork peers) {
     private void list(SwarmModel model, Frame.FileEntry weights, Frame.@Nullable FileEntry projector)
             throws IOException {
         Path header = host.bus()
-                .await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(weights, new Local.Part.Header())))
+                .await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(weights, new TransferMessage.Part.Header())))
                 .path();
         ModelFiles files = LocalModelFiles.whole(
                 header,

@@ -34,7 +34,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
@@ -199,7 +199,7 @@ final class LocalModelFiles {
         register(claim);
         bus.tell(
                 BusAddresses.FILE_STORED,
-                new Local.FileStored(whole.piecesRoot(), whole.infoHash().hash(), whole.name(), whole.length()));
+                new TransferMessage.FileStored(whole.piecesRoot(), whole.infoHash().hash(), whole.name(), whole.length()));
         return entryOf(whole);
     }
 

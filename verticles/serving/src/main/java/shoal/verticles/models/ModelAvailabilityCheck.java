@@ -19,7 +19,7 @@ import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerConnection;
@@ -91,7 +91,7 @@ final class ModelAvailabilityCheck {
             if (host.store().find(files.root()).orElse(null) instanceof StoredFile here
                     && RequiredPieces.of(
                                     here,
-                                    new Local.Part.Layers(
+                                    new TransferMessage.Part.Layers(
                                             new LayerRange(0, files.facts().layers() - 1)))
                             instanceof RequiredPieces.Need need
                     && need.isLast()) {

@@ -18,7 +18,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.hub.RemoteModel;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.store.StoredFile;
@@ -114,7 +114,7 @@ final class ModelShareFetch {
         if (!host.disk().hasWhole(files.root())
                 && !files.origins().isEmpty()
                 && host.book().right().includes(Right.COMPUTE)) {
-            fetch(part(files.weights(), new Local.Part.Header()));
+            fetch(part(files.weights(), new TransferMessage.Part.Header()));
             bringShare(host.store().find(files.root()).orElseThrow());
         }
         owedBytes = 0;
@@ -123,7 +123,7 @@ final class ModelShareFetch {
             if (!ended
                     && host.book().right().includes(Right.COMPUTE)
                     && !host.disk().hasWhole(overlay.piecesRoot())) {
-                fetch(part(overlay, new Local.Part.Whole()));
+                fetch(part(overlay, new TransferMessage.Part.Whole()));
             }
         }
         for (Frame.FileEntry file : files.all()) {
@@ -133,7 +133,7 @@ final class ModelShareFetch {
                     && host.book().models().isMirroredHere()
                     && !host.disk().hasWhole(file.piecesRoot())
                     && (isKept || file.size() <= host.disk().room() / 2)) {
-                fetch(Local.FetchFile.copy(file, host.book().right() == Right.FILES));
+                fetch(TransferMessage.FetchFile.copy(file, host.book().right() == Right.FILES));
             }
         }
     }
@@ -147,11 +147,11 @@ final class ModelShareFetch {
                 .toList();
     }
 
-    static Local.FetchFile part(Frame.FileEntry file, Local.Part part) {
-        return new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
+    static TransferMessage.FetchFile part(Frame.FileEntry file, TransferMessage.Part part) {
+        return new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
     }
 
-    private void fetch(Local.FetchFile wish) {
+    private void fetch(TransferMessage.FetchFile wish) {
         host.bus().await(host.bus().ask(BusAddresses.FETCH, wish));
     }
 
@@ -160,7 +160,7 @@ final class ModelShareFetch {
         Bitfield missing = Bitfield.none(pieces.count());
         for (LayerRange layers : share) {
             missing = missing.or(
-                    RequiredPieces.of(here, new Local.Part.Layers(layers)).pieces().minus(here.verified()));
+                    RequiredPieces.of(here, new TransferMessage.Part.Layers(layers)).pieces().minus(here.verified()));
         }
         if (missing.isEmpty()) {
             return;
@@ -203,6 +203,6 @@ final class ModelShareFetch {
             throw new IOException(
                     "piece " + piece + " has another hash than when the model was pulled. Check the proxy or mirror.");
         }
-        host.bus().tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(root, piece, 1));
+        host.bus().tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(root, piece, 1));
     }
 }

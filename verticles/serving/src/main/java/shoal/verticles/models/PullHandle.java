@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.Pulls;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.RetryPolicy;
@@ -117,7 +117,7 @@ final class PullHandle implements ResolveListener {
         long now = System.nanoTime();
         if (now - busyNanos >= BUSY_NANOS) {
             busyNanos = now;
-            host.bus().tell(BusAddresses.BUSY, new Local.Busy());
+            host.bus().tell(BusAddresses.BUSY, new LifecycleMessage.Busy());
         }
         step(status, completed, total);
     }

@@ -14,7 +14,7 @@ import shoal.codec.command.Command;
 import shoal.codec.courtesy.Courtesy;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.ShardStore;
@@ -62,7 +62,7 @@ public final class CourtesyVerticle extends VerticleBase {
         bus.listen(BusAddresses.BUSY, _ -> feed(new Courtesy.Input.Works()));
         bus.listen(
                 BusAddresses.STAGES_CHANGED,
-                root -> bus.ask(BusAddresses.LOADED, new Local.AskLoaded())
+                root -> bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded())
                         .onSuccess(loaded -> holds(loaded.shards(), root)));
         return Future.succeededFuture();
     }
@@ -82,9 +82,9 @@ public final class CourtesyVerticle extends VerticleBase {
         }
     }
 
-    private void holds(List<Local.LoadedShard> shards, Hash256 changed) {
+    private void holds(List<StageMessage.LoadedShard> shards, Hash256 changed) {
         long before = heldBytes;
-        heldBytes = shards.stream().mapToLong(Local.LoadedShard::memoryBytes).sum();
+        heldBytes = shards.stream().mapToLong(StageMessage.LoadedShard::memoryBytes).sum();
         feed(new Courtesy.Input.Holds(heldBytes));
         if (isInUse && heldBytes < before) {
             // The system would keep weights that were read so often, and swap the user's programs out for them.

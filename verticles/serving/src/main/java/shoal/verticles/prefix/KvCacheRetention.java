@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
@@ -52,8 +52,8 @@ public final class KvCacheRetention {
             Profile profile,
             @Nullable LocalSwarmRecords book,
             ShardStore files,
-            Supplier<List<Local.LoadedShard>> loaded,
-            ToIntFunction<Local.LoadedShard> contextLength) {
+            Supplier<List<StageMessage.LoadedShard>> loaded,
+            ToIntFunction<StageMessage.LoadedShard> contextLength) {
         this.book = book;
         this.profile = profile;
         rules = new MachineKvRetentionPolicy(book, files.caches(), loaded, contextLength);

@@ -21,7 +21,7 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -114,11 +114,11 @@ final class KvFileExchange {
 
     /** A file that the store declines fails before any byte travels. */
     Future<?> fetch(PrefixMessage.Loan loan, KvDiskCache.Wish wish, KvProgressReporter progress) {
-        var file = new Local.FetchFile(
+        var file = new TransferMessage.FetchFile(
                 loan.piecesRoot(),
                 UUID.randomUUID() + StoredFile.LOAN,
                 List.of(new Contact(loan.lender(), loan.addresses())),
-                new Local.Part.Whole(),
+                new TransferMessage.Part.Whole(),
                 loan.size(),
                 null,
                 List.of(),

@@ -16,7 +16,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.membership.CacheOwners;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.store.KvDiskQuota;
@@ -25,8 +25,8 @@ import shoal.verticles.store.KvDiskQuota;
 final class MachineKvRetentionPolicy implements KvRetentionPolicy {
     private final @Nullable LocalSwarmRecords book;
     private final KvDiskQuota space;
-    private final Supplier<List<Local.LoadedShard>> loaded;
-    private final ToIntFunction<Local.LoadedShard> contextLength;
+    private final Supplier<List<StageMessage.LoadedShard>> loaded;
+    private final ToIntFunction<StageMessage.LoadedShard> contextLength;
     private final Set<Hash256> everListed = ConcurrentHashMap.newKeySet();
     private final Map<Hash256, BitSet> settled = new ConcurrentHashMap<>();
     private Map<Hash256, BitSet> lastLoaded = Map.of();
@@ -37,8 +37,8 @@ final class MachineKvRetentionPolicy implements KvRetentionPolicy {
     MachineKvRetentionPolicy(
             @Nullable LocalSwarmRecords book,
             KvDiskQuota space,
-            Supplier<List<Local.LoadedShard>> loaded,
-            ToIntFunction<Local.LoadedShard> contextLength) {
+            Supplier<List<StageMessage.LoadedShard>> loaded,
+            ToIntFunction<StageMessage.LoadedShard> contextLength) {
         this.book = book;
         this.space = space;
         this.loaded = loaded;

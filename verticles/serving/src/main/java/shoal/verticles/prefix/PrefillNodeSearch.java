@@ -17,7 +17,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.CoordinatorDiscovery;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -42,7 +42,7 @@ public final class PrefillNodeSearch {
 
     /** Opens a stream to that node, on which nothing was said yet. It fails with words for the user if no node offers. */
     public static Future<FrameStream> open(PeerNetwork peers, CommandBus bus, Profile profile, Hash256 model) {
-        var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
+        var key = new DhtMessage.FindProviders(DhtKeys.cluster(profile.cluster().name()));
         return bus.ask(BusAddresses.FIND_PROVIDERS, key)
                 .map(providers -> providers.records().stream()
                         .map(SignedRecord::record)

@@ -32,7 +32,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
@@ -250,7 +250,7 @@ public final class PrefixVerticle extends VerticleBase {
 
     private Future<StageSessions> sessions(PrefixMessage.Place place, NodeId coordinator) {
         return bus.ask(
-                BusAddresses.STAGE_SESSIONS, new Local.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
+                BusAddresses.STAGE_SESSIONS, new StageMessage.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
     }
 
     private PrefixMessage.Found find(PrefixMessage.Subject subject, boolean onlyMade) throws IOException {

@@ -28,7 +28,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
@@ -157,7 +157,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
                 return Future.failedFuture(prefilling ? "it reads another prompt" : "it reads no prompts for others");
             }
             String own = order;
-            return bus.ask(BusAddresses.WHOLE_MODEL, new Local.AskWholeModel(model, false))
+            return bus.ask(BusAddresses.WHOLE_MODEL, new StageMessage.AskWholeModel(model, false))
                     .compose(whole -> speed(model, whole).compose(nanos -> {
                         offered = model;
                         Stage first = whole.stages().getFirst().stage();
@@ -206,7 +206,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
             long begun = System.nanoTime();
             bus.ask(
                             BusAddresses.WHOLE_MODEL,
-                            new Local.AskWholeModel(model, request.cache().equals(CacheFormat.INT8.label())))
+                            new StageMessage.AskWholeModel(model, request.cache().equals(CacheFormat.INT8.label())))
                     .compose(whole -> worker.executeBlocking(() -> compute(request, whole), false))
                     .onComplete(_ -> {
                         prefilling = false;

@@ -11,7 +11,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.store.ShardStore;
 import shoal.verticles.store.StoredFile;
@@ -35,7 +35,7 @@ final class DenseWeightsFetch {
      *
      * @param file asks for the file's header
      */
-    Future<Local.@Nullable Part> part(Local.FetchFile file, @Nullable LayerRange wanted) {
+    Future<TransferMessage.@Nullable Part> part(TransferMessage.FetchFile file, @Nullable LayerRange wanted) {
         boolean isTold = experts.isToldToPage(file.hash());
         if (!isTold && (experts.orderFor(file.hash()) == null || !experts.lacksRoomFor(file.size()))) {
             return Future.succeededFuture();
@@ -58,7 +58,7 @@ final class DenseWeightsFetch {
                                                 || !all.contains(layers)
                                                 || !isTold && !experts.lacksRoomFor(bytes)
                                         ? null
-                                        : new Local.Part.Trunk(layers);
+                                        : new TransferMessage.Part.Trunk(layers);
                             }
                         },
                         false));

@@ -10,18 +10,18 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.gguf.GgufReader;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.store.DownloadingFile;
 
 /** A shard that is opened while it is fetched: layer by layer, as its pieces are verified. Safe for several threads. */
-final class DownloadingShard implements Local.Coming {
+final class DownloadingShard implements StageMessage.Coming {
     private static final long FIRST_BYTES = 64 << 10;
 
     final Command.LoadShard command;
     final Hash256 hash;
     final String name;
     /** When the stage is open, or why it can't be. */
-    final Promise<Local.StageOpened> opened = Promise.promise();
+    final Promise<StageMessage.StageOpened> opened = Promise.promise();
 
     /** Used on the verticle's context alone. */
     final ShardProgressReporter reports = new ShardProgressReporter();

@@ -41,7 +41,10 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.AuxiliaryFileFetch;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.StageMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -73,7 +76,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     /** Shards that are being fetched. */
     private final Map<Command.LoadShard, DownloadingShard> coming = new HashMap<>();
     /** What each load waits for from the piece fetcher. */
-    private final Map<Command.LoadShard, Local.FetchFile> fetching = new HashMap<>();
+    private final Map<Command.LoadShard, TransferMessage.FetchFile> fetching = new HashMap<>();
     /** Where the overlays of each running load lie. */
     private final Map<Command.LoadShard, List<Path>> overlayFiles = new HashMap<>();
     /** The running loads that ask for an int8 KV cache. */
@@ -126,7 +129,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** Two requests for one shard share the work. */
-    private Future<Result.ShardReady> load(Local.WithCache<Command.LoadShard> wish) {
+    private Future<Result.ShardReady> load(StageMessage.WithCache<Command.LoadShard> wish) {
         Command.LoadShard command = wish.command();
         Future<Result.ShardReady> running = loading.get(command);
         if (running != null) {
@@ -134,7 +137,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         bus.tell(
                 BusAddresses.MILESTONE,
-                new Local.Reached(
+                new LifecycleMessage.Reached(
                         StartupMilestone.LOAD_RECEIVED, "received LOAD_SHARD { shard_id: " + command.shardId() + " }"));
         Integer total = profile.shard().total();
         if (total != null && command.shardId() >= total) {
@@ -145,9 +148,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
             withInt8Cache.add(command);
         }
         Future<Result.ShardReady> started = Future.join(dropping, withdrawing)
-                .transform(_ -> bus.ask(BusAddresses.LOADED, new Local.AskLoaded()))
+                .transform(_ -> bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded()))
                 .compose(loaded -> {
-                    Local.LoadedShard known = find(loaded, command);
+                    StageMessage.LoadedShard known = find(loaded, command);
                     return known == null
                             ? AuxiliaryFileFetch.whole(bus, command.overlays())
                                     .onSuccess(paths -> overlayFiles.put(command, paths))
@@ -163,13 +166,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** A file that was opened while it came lies elsewhere since it is whole. */
-    private Future<Path> pathOf(Local.LoadedShard shard) {
+    private Future<Path> pathOf(StageMessage.LoadedShard shard) {
         return vertx.executeBlocking(
                 () -> store.find(shard.files().getFirst()).map(StoredFile::path).orElse(shard.path()), false);
     }
 
     /** The first word and the last are told at once, the others once a second: they are only displayed. */
-    private void progress(Local.FetchProgress news) {
+    private void progress(TransferMessage.FetchProgress news) {
         coming.values().stream()
                 .filter(shard -> Objects.equals(news.piecesRoot(), shard.root()))
                 .forEach(shard -> {
@@ -227,8 +230,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return "shard-" + shardId + ".gguf";
     }
 
-    private static Local.@Nullable LoadedShard find(Local.Loaded loaded, Command.LoadShard command) {
-        for (Local.LoadedShard shard : loaded.shards()) {
+    private static StageMessage.@Nullable LoadedShard find(StageMessage.Loaded loaded, Command.LoadShard command) {
+        for (StageMessage.LoadedShard shard : loaded.shards()) {
             Hash256 hash = command.stageHash();
             boolean same = hash == null
                     ? Integer.valueOf(command.shardId()).equals(shard.shardId())
@@ -274,13 +277,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private Future<Result.ShardReady> fetch(Command.LoadShard command, Hash256 hash, String name) {
         List<Endpoint> strangers = openLink(command.link());
-        Function<Local.Part, Local.FetchFile> wish = part ->
-                new Local.FetchFile(hash, name, List.of(), part, command.size(), null, strangers).as(command.urgency());
+        Function<TransferMessage.Part, TransferMessage.FetchFile> wish = part ->
+                new TransferMessage.FetchFile(hash, name, List.of(), part, command.size(), null, strangers).as(command.urgency());
         if (experts == null) {
             return fetchLayers(command, hash, name, strangers);
         }
         return new DenseWeightsFetch(vertx, bus, store, experts)
-                .part(wish.apply(new Local.Part.Header()), command.layers())
+                .part(wish.apply(new TransferMessage.Part.Header()), command.layers())
                 .compose(trunk -> trunk == null
                         ? fetchLayers(command, hash, name, strangers)
                         : ask(command, wish.apply(trunk))
@@ -306,7 +309,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 ready.tryFail(failure);
             }
         });
-        var wish = new Local.FetchFile(
+        var wish = new TransferMessage.FetchFile(
                         shard.hash, shard.name, List.of(), partOf(command), command.size(), null, strangers)
                 .as(command.urgency());
         ask(command, wish)
@@ -336,7 +339,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         });
     }
 
-    private Future<Local.FileFetched> ask(Command.LoadShard command, Local.FetchFile wish) {
+    private Future<TransferMessage.FileFetched> ask(Command.LoadShard command, TransferMessage.FetchFile wish) {
         if (withdrawn.contains(command)) {
             return Future.failedFuture(new CommandException("Shard " + command.shardId() + " was unloaded meanwhile."));
         }
@@ -365,14 +368,14 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         TorrentLink link = TorrentLink.parseMagnet(text);
         if (profile.torrent().isPublic()) {
-            bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link))
+            bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link))
                     .onFailure(failure -> LOG.warn("[LOAD_SHARD] {}", failure.getMessage()));
         }
         return link.peers();
     }
 
     /** A file that is wanted has begun to come: its layers are opened as they do, on a thread that may wait. */
-    private void begun(Local.FetchBegun news) {
+    private void begun(TransferMessage.FetchBegun news) {
         for (DownloadingShard shard : coming.values()) {
             if (!shard.hash.equals(news.wanted()) || shard.root() != null) {
                 continue;
@@ -388,10 +391,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     shard.awaitWith(store.arrival(
                             news.piecesRoot(),
                             (first, count) -> bus.tell(
-                                    BusAddresses.FETCH_FIRST, new Local.FetchFirst(news.piecesRoot(), first, count))));
+                                    BusAddresses.FETCH_FIRST, new TransferMessage.FetchFirst(news.piecesRoot(), first, count))));
                     shard.awaitHeader();
                     Header header = readHeader(shard.command, shard.path(), shard::holds, news.piecesRoot());
-                    var wish = new Local.OpenStage(
+                    var wish = new StageMessage.OpenStage(
                             shard.path(),
                             news.piecesRoot(),
                             store.find(news.piecesRoot())
@@ -441,9 +444,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
                         .joinedSet(name, hash);
     }
 
-    private static Local.Part partOf(Command.LoadShard command) {
+    private static TransferMessage.Part partOf(Command.LoadShard command) {
         LayerRange layers = command.layers();
-        return layers == null ? new Local.Part.Whole() : new Local.Part.Layers(layers);
+        return layers == null ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Layers(layers);
     }
 
     /** Whether a sparse file has all that these layers need. */
@@ -509,7 +512,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         List<Path> overlays = overlayFiles.getOrDefault(command, List.of());
         return vertx.executeBlocking(() -> readHeader(command, file.path(), file::holds, file.piecesRoot()))
                 .compose(header -> {
-                    var wish = new Local.OpenStage(
+                    var wish = new StageMessage.OpenStage(
                             file.path(),
                             file.piecesRoot(),
                             file.metainfo().infoHash().hash(),
@@ -524,7 +527,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** Its layers are open, and all of the file is here: this is broadcast. */
-    private Future<Result.ShardReady> readyOf(Command.LoadShard command, StoredFile file, Local.StageOpened opened) {
+    private Future<Result.ShardReady> readyOf(Command.LoadShard command, StoredFile file, StageMessage.StageOpened opened) {
         return vertx.executeBlocking(() -> {
                     if (command.layers() == null) { // Only now is it known that a whole file is computed with.
                         store.integrity().use(file.piecesRoot(), file.verified());
@@ -541,7 +544,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     LOG.info("[SHARD]   Path: {}", file.path());
                     bus.tell(
                             BusAddresses.MILESTONE,
-                            new Local.Reached(
+                            new LifecycleMessage.Reached(
                                     StartupMilestone.LAYERS_LOADED,
                                     "loaded layers " + opened.layers() + " into memory (" + opened.kernels()
                                             + " kernels)"));
@@ -597,7 +600,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return "layers " + layers + (stage.equals(file) ? "" : " of " + stage.toShortHex());
     }
 
-    private void release(Local.LoadedShard shard) {
+    private void release(StageMessage.LoadedShard shard) {
         vertx.executeBlocking(
                         () -> {
                             for (Hash256 root : shard.files()) {
@@ -615,11 +618,11 @@ public final class ShardLoaderVerticle extends VerticleBase {
         broadcast(new Command.ShardLoaded(command.shardId(), header.layers()));
         bus.tell(
                 BusAddresses.MILESTONE,
-                new Local.Reached(
+                new LifecycleMessage.Reached(
                         StartupMilestone.LOAD_ANNOUNCED, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
         Hash256 key = DhtKeys.layers(command.overlays().identity(header.modelRoot()), header.layers());
         announced.put(new Loaded(command.overlays().identity(file.piecesRoot()), header.layers()), key);
-        bus.ask(BusAddresses.ANNOUNCE, new Local.Announce(key, file.piecesRoot().toBytes()))
+        bus.ask(BusAddresses.ANNOUNCE, new DhtMessage.Announce(key, file.piecesRoot().toBytes()))
                 .onFailure(failure -> LOG.debug("layers not announced: {}", failure.toString()));
     }
 
@@ -631,7 +634,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return new Result.ShardReady(command.shardId(), path.toString(), layers);
     }
 
-    private static boolean isMeant(Command.UnloadShard command, Local.LoadedShard shard) {
+    private static boolean isMeant(Command.UnloadShard command, StageMessage.LoadedShard shard) {
         Hash256 hash = command.infoHash();
         return Integer.valueOf(command.shardId()).equals(shard.shardId())
                 && (command.layers() == null || command.layers().equals(shard.layers()))
@@ -644,17 +647,17 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 && (command.infoHash() == null || command.infoHash().equals(load.stageHash()));
     }
 
-    private void dropped(Local.LoadedShard shard) {
+    private void dropped(StageMessage.LoadedShard shard) {
         release(shard);
         bus.tell(BusAddresses.STAGES_CHANGED, shard.files().getFirst());
         Hash256 key = announced.remove(new Loaded(shard.piecesRoot(), shard.layers()));
         if (key != null) {
-            bus.tell(BusAddresses.WITHDRAW, new Local.Withdraw(key));
+            bus.tell(BusAddresses.WITHDRAW, new DhtMessage.Withdraw(key));
         }
     }
 
     /** Drops the layers that may have computed with a damaged file, and tells the coordinators, which have them loaded again. */
-    private void damaged(Local.FileDamaged news) {
+    private void damaged(TransferMessage.FileDamaged news) {
         Future<?> closed = news.wasInUse()
                 ? drop(
                         shard -> shard.files().contains(news.usedAs()),
@@ -664,7 +667,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 broadcast(new Command.ShardDamaged(news.usedAs(), news.file().name(), news.wasInUse())));
     }
 
-    private Future<?> drop(Predicate<Local.LoadedShard> damaged, String file) {
+    private Future<?> drop(Predicate<StageMessage.LoadedShard> damaged, String file) {
         String why = Command.ShardDamaged.apology(file, endpoint.nodeId());
         dropping = dropping.transform(_ -> close(damaged, why));
         return dropping;
@@ -697,7 +700,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private Future<?> withdraw(Command.LoadShard load) {
         withdrawn.add(load);
-        if (fetching.get(load) instanceof Local.FetchFile wish) {
+        if (fetching.get(load) instanceof TransferMessage.FetchFile wish) {
             bus.tell(BusAddresses.FETCH_WITHDRAWN, wish);
         }
         DownloadingShard shard = coming.get(load);
@@ -717,13 +720,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** Completes with the number of closed stages. @param damage null unless their answers may be wrong */
-    private Future<Integer> close(Predicate<Local.LoadedShard> which, @Nullable String damage) {
-        return bus.ask(BusAddresses.LOADED, new Local.AskLoaded())
+    private Future<Integer> close(Predicate<StageMessage.LoadedShard> which, @Nullable String damage) {
+        return bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded())
                 .compose(loaded -> Future.join(loaded.shards().stream()
                         .filter(which)
                         .map(shard -> bus.ask(
                                         BusAddresses.CLOSE_STAGE,
-                                        new Local.CloseStage(shard.layers(), shard.piecesRoot(), damage))
+                                        new StageMessage.CloseStage(shard.layers(), shard.piecesRoot(), damage))
                                 .onSuccess(_ -> dropped(shard)))
                         .toList()))
                 .map(closed -> closed.size());

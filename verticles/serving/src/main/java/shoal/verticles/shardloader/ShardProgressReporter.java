@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.Command;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 
 /** Makes the SHARD_PROGRESS envelopes of one fetch, about one a second. For one thread. */
 final class ShardProgressReporter {
@@ -22,7 +22,7 @@ final class ShardProgressReporter {
     private final List<Mark> marks = new ArrayList<>();
 
     private final LongSupplier clock;
-    private Local.@Nullable FetchProgress latest;
+    private TransferMessage.@Nullable FetchProgress latest;
     private Command.@Nullable ShardProgress last;
     private long markedSize;
     private boolean whole;
@@ -37,8 +37,8 @@ final class ShardProgressReporter {
     }
 
     /** Takes news; says whether they are to be told at once: the first of all, and the first of what the header says is wanted. */
-    boolean heard(Local.FetchProgress news) {
-        Local.FetchProgress before = latest;
+    boolean heard(TransferMessage.FetchProgress news) {
+        TransferMessage.FetchProgress before = latest;
         latest = news;
         return before == null
                 || isOfHeader(before.verifiedBytes(), before.size()) && !isOfHeader(news.verifiedBytes(), news.size());
@@ -51,7 +51,7 @@ final class ShardProgressReporter {
 
     /** What is to be told now, a second after it was told before; null while nothing is known. */
     Command.@Nullable ShardProgress tell(int shardId, @Nullable Integer layersReady) {
-        Local.FetchProgress now = latest;
+        TransferMessage.FetchProgress now = latest;
         if (now == null || layersReady != null && isOfHeader(now.verifiedBytes(), now.size())) {
             return null;
         }
@@ -73,7 +73,7 @@ final class ShardProgressReporter {
     }
 
     /** Returns the bytes a second, or 0 in the first interval: a fetch's first report covers its handshakes too. */
-    private double measure(Local.FetchProgress now) {
+    private double measure(TransferMessage.FetchProgress now) {
         long nanos = clock.getAsLong();
         if (markedSize != now.size()) {
             markedSize = now.size();

@@ -46,7 +46,7 @@ import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
@@ -79,7 +79,7 @@ class EarlyStageTest {
     private Half file;
 
     /** A file of which the bytes behind the middle are zeros until they come. */
-    private final class Half implements Local.Coming {
+    private final class Half implements StageMessage.Coming {
         private final Path path = directory.resolve("model.gguf");
         private long here = bytes.length / 2;
         private String failure = "";
@@ -120,8 +120,8 @@ class EarlyStageTest {
         @Override
         public void layersReady(int count) {}
 
-        Local.OpenStage wish() {
-            return new Local.OpenStage(path, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null, this);
+        StageMessage.OpenStage wish() {
+            return new StageMessage.OpenStage(path, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null, this);
         }
     }
 
@@ -167,7 +167,7 @@ class EarlyStageTest {
 
     /** What a stage says that has all layers from the beginning. */
     private List<Integer> undisturbed() throws IOException {
-        var whole = new Local.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null);
+        var whole = new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null);
         try (var host = new StageRegistry(profile.compute())) {
             host.open(whole);
             try (PipelineStage stage = pipeline(host.find(Hash256.ZERO, new LayerRange(0, LAYERS - 1)))) {
@@ -239,7 +239,7 @@ class EarlyStageTest {
         }
     }
 
-    private static CompletableFuture<Local.LoadedShard> open(StageRegistry host, Half file, Layers layers) {
+    private static CompletableFuture<StageMessage.LoadedShard> open(StageRegistry host, Half file, Layers layers) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
@@ -385,9 +385,9 @@ class EarlyStageTest {
         CommandBus bus = CommandBus.install(vertx);
         var host = new StageRegistry(profile.compute());
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
-        Future<Local.StageOpened> opening = bus.ask(BusAddresses.OPEN_STAGE, file.wish());
+        Future<StageMessage.StageOpened> opening = bus.ask(BusAddresses.OPEN_STAGE, file.wish());
         Result.TaskAccepted accepted = await(bus.ask(
-                BusAddresses.EXECUTE_TASK, new Local.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
+                BusAddresses.EXECUTE_TASK, new StageMessage.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
         assertTrue(accepted.fresh());
         assertFalse(opening.isComplete(), "it has taken work before all layers were there");
 

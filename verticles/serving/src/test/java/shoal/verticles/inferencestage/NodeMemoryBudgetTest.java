@@ -19,7 +19,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.CommandException;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 
@@ -27,11 +27,11 @@ final class NodeMemoryBudgetTest {
     static final LayerRange LAYERS = new LayerRange(0, 0);
 
     /** Its cache takes 128 bytes for a token. */
-    static Local.OpenStage tinyStage(Path folder) throws IOException {
+    static StageMessage.OpenStage tinyStage(Path folder) throws IOException {
         Path file = folder.resolve("tiny.gguf");
         var recipe = new Recipe("tiny", Recipe.Family.LLAMA, 1, 32, 1, 1, 32, 32, 1024, 262_144, 1e6f, 0, 0, 0, true);
         RandomModel.write(recipe, FileType.Q8_0, false, 1, file, _ -> {});
-        return new Local.OpenStage(file, Hash256.ZERO, Hash256.ZERO, LAYERS, null, null, null);
+        return new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, LAYERS, null, null, null);
     }
 
     static Profile.Compute offering(long bytes) {
@@ -59,7 +59,7 @@ final class NodeMemoryBudgetTest {
 
     @Test
     void aStageThatIsBeingOpenedHoldsItsMemory(@TempDir Path folder) throws IOException {
-        Local.OpenStage wish = tinyStage(folder);
+        StageMessage.OpenStage wish = tinyStage(folder);
         var memory = new NodeMemoryBudget(offering(300_000), 0);
         try (var host = new StageRegistry(offering(300_000));
                 ModelFile file = ModelFile.open(wish.file())) {

@@ -53,7 +53,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
@@ -94,7 +95,7 @@ class StageNodeTest {
             await(endpoint.vertx().deployVerticle(new InferenceStageVerticle(endpoint, bus, profile, host)));
             await(bus.ask(
                     BusAddresses.OPEN_STAGE,
-                    new Local.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(stage), 0, null)));
+                    new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(stage), 0, null)));
         }
 
         Result.TaskAccepted join(Epoch epoch, Command.@Nullable Senders senders) {
@@ -115,7 +116,7 @@ class StageNodeTest {
             String json = EnvelopeCodec.write(new Envelope.Request("1", "test", null, task));
             return await(bus.ask(
                     BusAddresses.EXECUTE_TASK,
-                    new Local.WithCache<>(
+                    new StageMessage.WithCache<>(
                             (Command.ExecuteTask)
                                     EnvelopeCodec.readRequest(json).command(),
                             false)));
@@ -328,7 +329,7 @@ class StageNodeTest {
     private AuditMessage askTranscript(AuditMessage question) {
         return await(first.bus.ask(
                 BusAddresses.TRANSCRIPT,
-                new Local.AskTranscripts(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
+                new ProofMessage.AskTranscripts(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
     }
 
     private Frame.KeyValues pages(Stage stage, long session) {
@@ -362,7 +363,7 @@ class StageNodeTest {
 
     @Test
     void anErrorWhileLayersAreOpenedIsAnswered() {
-        var coming = new Local.Coming() {
+        var coming = new StageMessage.Coming() {
             @Override
             public boolean holds(long offset, long size) {
                 return true;
@@ -378,7 +379,7 @@ class StageNodeTest {
                 throw new OutOfMemoryError("of this test");
             }
         };
-        var wish = new Local.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(1), 0, null, coming);
+        var wish = new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(1), 0, null, coming);
         var failure = assertThrows(CompletionException.class, () -> await(first.bus.ask(BusAddresses.OPEN_STAGE, wish)));
         assertEquals("of this test", failure.getCause().getMessage());
         assertNull(first.host.find(Hash256.ZERO, LAYERS.get(1)));

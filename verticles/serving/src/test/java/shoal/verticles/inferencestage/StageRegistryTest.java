@@ -25,7 +25,7 @@ import shoal.codec.command.CommandException;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.ProfileReader;
 
 /** A machine's owner says how much of it a node may take. */
@@ -60,7 +60,7 @@ class StageRegistryTest {
                 file,
                 _ -> {});
         var layers = new LayerRange(0, 0);
-        var wish = new Local.OpenStage(file, Hash256.ZERO, Hash256.ZERO, layers, null, null, null);
+        var wish = new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, layers, null, null, null);
         ProfileReader profile = new ProfileReader().set("compute.device=cpu").set("compute.memoryBytes=2000000");
         try (var host = new StageRegistry(profile.read().compute())) {
             host.open(wish);
@@ -101,8 +101,8 @@ class StageRegistryTest {
             experts = ExpertRegistry.of(model.header());
             size = model.sizeBytes();
         }
-        var first = new Local.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, 0), null, null, null);
-        var second = new Local.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(1, 1), null, null, null);
+        var first = new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, 0), null, null, null);
+        var second = new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(1, 1), null, null, null);
         long limit = 2 * ExpertSlots.leastBytes(experts);
         try (var host = new StageRegistry(
                 new ProfileReader().set("compute.expertBytes=" + limit).read().compute())) {
@@ -133,7 +133,7 @@ class StageRegistryTest {
                 .set("compute.contextLength=16")
                 .set("compute.memoryBytes=" + (size - experts.totalBytes() / 4));
         try (var host = new StageRegistry(small.read().compute())) {
-            host.open(new Local.OpenStage(
+            host.open(new StageMessage.OpenStage(
                     file,
                     Hash256.ZERO,
                     Hash256.ZERO,

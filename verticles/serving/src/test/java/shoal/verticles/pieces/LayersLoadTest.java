@@ -46,7 +46,8 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.disk.FileOwnership;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.inferencestage.InferenceStageVerticle;
@@ -95,7 +96,7 @@ class LayersLoadTest {
 
     private Result.ShardReady load(Peer node, int shardId, LayerRange layers, Hash256 hash) {
         var command = new Command.LoadShard(shardId, "stories.gguf", layers, hash);
-        return await(node.bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(command, false)));
+        return await(node.bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(command, false)));
     }
 
     @Test
@@ -118,7 +119,7 @@ class LayersLoadTest {
         assertTrue(held.heldBytes() < bytes.length / 2, held.verified().toString());
         Command.ShardProgress progress = told.poll(20, TimeUnit.SECONDS);
         assertTrue(progress != null && progress.shardId() == 7 && progress.size() < bytes.length, () -> "" + progress);
-        Local.Loaded loaded = await(node.bus.ask(BusAddresses.LOADED, new Local.AskLoaded()));
+        StageMessage.Loaded loaded = await(node.bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded()));
         assertEquals(new LayerRange(4, 6), loaded.shards().getFirst().layers());
         var catalog = StoreCatalog.open(node.root, node.store.shardsDirectory());
         awaitUsers(catalog, List.of("layers 4-6"));
@@ -144,8 +145,8 @@ class LayersLoadTest {
         Path seeds = directory.resolve("seeds");
         List<Path> parts = writeSet(bytes, seeds.resolve("publisher"), 0, 0, 23, 50);
         Peer rendezvous = rendezvous(new byte[1]); // A namesake in another folder is another file.
-        var seeded = new LinkedBlockingQueue<Local.FileStored>();
-        var gone = new LinkedBlockingQueue<Local.FileStored>();
+        var seeded = new LinkedBlockingQueue<TransferMessage.FileStored>();
+        var gone = new LinkedBlockingQueue<TransferMessage.FileStored>();
         rendezvous.bus.listen(BusAddresses.FILE_SEEDED, seeded::add);
         rendezvous.bus.listen(BusAddresses.FILE_GONE, gone::add);
         Peer node = node(List.of(rendezvous.endpoint.bound()));
@@ -167,9 +168,9 @@ class LayersLoadTest {
                 Files.readAllBytes(await(node.fetch(root, "stories.gguf")).path()));
     }
 
-    private static void awaitFile(LinkedBlockingQueue<Local.FileStored> news, Hash256 root)
+    private static void awaitFile(LinkedBlockingQueue<TransferMessage.FileStored> news, Hash256 root)
             throws InterruptedException {
-        Local.FileStored file;
+        TransferMessage.FileStored file;
         do {
             file = news.poll(60, TimeUnit.SECONDS);
             assertNotNull(file);
@@ -221,7 +222,7 @@ class LayersLoadTest {
         try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
             node.hint(seeder.contact());
             var command = new Command.LoadShard(3, "stories.gguf", new LayerRange(0, 7), file.piecesRoot());
-            var loading = node.bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(command, false));
+            var loading = node.bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(command, false));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);
@@ -237,7 +238,7 @@ class LayersLoadTest {
             assertEquals(1, host.loaded().size());
             assertEquals(
                     ready.path(),
-                    await(node.bus.ask(BusAddresses.LOAD_SHARD, new Local.WithCache<>(command, false)))
+                    await(node.bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(command, false)))
                             .path(),
                     "the file has moved since it was opened");
         }
@@ -258,7 +259,7 @@ class LayersLoadTest {
             var all = new LayerRange(0, 7);
             var loading = node.bus.ask(
                     BusAddresses.LOAD_SHARD,
-                    new Local.WithCache<>(new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
+                    new StageMessage.WithCache<>(new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 
 class AwakeVerticleTest {
     private final Vertx vertx = Vertx.vertx();
@@ -36,7 +36,7 @@ class AwakeVerticleTest {
         computes.set(false);
         assertEquals("released", events.poll(20, TimeUnit.SECONDS));
 
-        bus.tell(BusAddresses.PIECES_VERIFIED, new Local.PiecesVerified(Hash256.ZERO, 0, 1));
+        bus.tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(Hash256.ZERO, 0, 1));
         assertEquals("taken", events.poll(20, TimeUnit.SECONDS));
         assertEquals("released", events.poll(20, TimeUnit.SECONDS));
         assertTrue(events.isEmpty());

@@ -60,7 +60,7 @@ import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.PeopleKeys;
@@ -129,7 +129,7 @@ final class KvDiskCacheTest {
                 book,
                 models.caches(),
                 () -> loaded.stream()
-                        .map(layers -> new Local.LoadedShard(
+                        .map(layers -> new StageMessage.LoadedShard(
                                 0, layers, KIND.model(), Hash256.ZERO, directory, 0, "", List.of()))
                         .toList(),
                 _ -> 0);

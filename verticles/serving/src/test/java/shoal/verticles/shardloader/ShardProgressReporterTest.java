@@ -13,7 +13,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 
 class ShardProgressReporterTest {
     private static final int SHARD = 3;
@@ -65,7 +65,7 @@ class ShardProgressReporterTest {
         }
     }
 
-    private static Local.FetchProgress news(long verified, long size) {
-        return new Local.FetchProgress(Hash256.sha256(new byte[0]), "stories.gguf", verified, size, 1_000, Map.of());
+    private static TransferMessage.FetchProgress news(long verified, long size) {
+        return new TransferMessage.FetchProgress(Hash256.sha256(new byte[0]), "stories.gguf", verified, size, 1_000, Map.of());
     }
 }

@@ -19,7 +19,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.RateLimit;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.store.ShardStore;
@@ -39,7 +39,7 @@ final class HeldFiles {
     private long sentBytes;
     private final Map<Hash256, HeldFile> files = new HashMap<>();
     /** The turns that each leecher waits for; the piece server does not answer those of one that has left. */
-    private final Map<String, Set<Promise<Local.UploadTurn>>> waiting = new HashMap<>();
+    private final Map<String, Set<Promise<TransferMessage.UploadTurn>>> waiting = new HashMap<>();
 
     HeldFiles(Vertx vertx, ShardStore store, CommandBus bus, Profile.Upload limits) {
         this.vertx = vertx;
@@ -72,7 +72,7 @@ final class HeldFiles {
         return held;
     }
 
-    void verified(Local.PiecesVerified news) {
+    void verified(TransferMessage.PiecesVerified news) {
         HeldFile held = files.get(news.piecesRoot());
         for (int i = 0; held != null && i < news.pieceCount(); i++) {
             held.add(news.firstPiece() + i);
@@ -93,10 +93,10 @@ final class HeldFiles {
 
     /** Waits for the leecher's turn, reads on a worker, and sends. */
     Future<Void> upload(String taker, int bytes, Callable<PooledBuffer> read, Function<ByteBuffer, Future<Void>> send) {
-        Promise<Local.UploadTurn> turn = Promise.promise();
-        Set<Promise<Local.UploadTurn>> turns = waiting.computeIfAbsent(taker, _ -> new HashSet<>());
+        Promise<TransferMessage.UploadTurn> turn = Promise.promise();
+        Set<Promise<TransferMessage.UploadTurn>> turns = waiting.computeIfAbsent(taker, _ -> new HashSet<>());
         turns.add(turn);
-        bus.ask(BusAddresses.ASK_UPLOAD, new Local.AskUpload(taker, bytes))
+        bus.ask(BusAddresses.ASK_UPLOAD, new TransferMessage.AskUpload(taker, bytes))
                 .recover(this::withoutPieceServer)
                 .onSuccess(turn::tryComplete)
                 .onFailure(turn::tryFail);
@@ -107,21 +107,21 @@ final class HeldFiles {
                                 .compose(_ -> send.apply(lease.bytes()))
                                 .andThen(_ -> lease.release()))
                         .onSuccess(_ -> sentBytes += bytes)
-                        .andThen(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new Local.UploadSent(given.ticket()))));
+                        .andThen(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(given.ticket()))));
     }
 
     /** A process that only fetches has no piece server, and may still upload unless a limit is set. */
-    private Future<Local.UploadTurn> withoutPieceServer(Throwable failure) {
+    private Future<TransferMessage.UploadTurn> withoutPieceServer(Throwable failure) {
         boolean absent = failure instanceof ReplyException reply && reply.failureType() == ReplyFailure.NO_HANDLERS;
         return absent && lowestLimit == RateLimit.UNLIMITED
-                ? Future.succeededFuture(new Local.UploadTurn(-1))
+                ? Future.succeededFuture(new TransferMessage.UploadTurn(-1))
                 : Future.failedFuture(failure);
     }
 
     void left(String taker) {
-        Set<Promise<Local.UploadTurn>> turns = waiting.remove(taker);
+        Set<Promise<TransferMessage.UploadTurn>> turns = waiting.remove(taker);
         if (turns != null) {
-            bus.tell(BusAddresses.UPLOAD_LEFT, new Local.UploadLeft(taker));
+            bus.tell(BusAddresses.UPLOAD_LEFT, new TransferMessage.UploadLeft(taker));
             List.copyOf(turns).forEach(turn -> turn.tryFail("it has left"));
         }
     }

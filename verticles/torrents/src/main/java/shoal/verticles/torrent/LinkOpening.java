@@ -25,7 +25,7 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.hub.TorrentModelSelector;
 import shoal.verticles.store.V1TorrentUpgrade;
@@ -53,7 +53,7 @@ final class LinkOpening {
     private final int stallSeconds;
     private final Promise<List<Metainfo>> opened = Promise.promise();
 
-    /** @param folder as in {@link Local.OpenTorrent} */
+    /** @param folder as in {@link TransferMessage.OpenTorrent} */
     LinkOpening(TorrentSwarm swarm, TorrentLink link, CommandBus bus, @Nullable Path folder) {
         this.swarm = swarm;
         this.link = link;
@@ -154,7 +154,7 @@ final class LinkOpening {
                             .filter(Objects::nonNull)
                             .distinct()
                             .forEach(hash -> bus.tell(
-                                    BusAddresses.FILE_DESCRIBED, new Local.FileDescribed(hash, stored.metainfo())));
+                                    BusAddresses.FILE_DESCRIBED, new TransferMessage.FileDescribed(hash, stored.metainfo())));
                     return stored.metainfo().named(file.name());
                 });
     }
@@ -266,8 +266,8 @@ final class LinkOpening {
                         ? Future.succeededFuture(here.get().metainfo())
                         : bus.ask(
                                         BusAddresses.FETCH,
-                                        new Local.FetchFile(
-                                                hash, name, List.of(), new Local.Part.Metadata(), size, folder))
+                                        new TransferMessage.FetchFile(
+                                                hash, name, List.of(), new TransferMessage.Part.Metadata(), size, folder))
                                 .compose(begun -> onWorker(() -> stored(hash, name)
                                         .or(() -> store.find(begun.piecesRoot()))
                                         .orElseThrow()

@@ -20,7 +20,7 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.TorrentPeerSink;
 import shoal.verticles.torrent.spi.Announcement;
@@ -46,7 +46,7 @@ final class TorrentSwarm {
     final MetadataFetches metadata = new MetadataFetches(this);
 
     /** The fetches that run in this process, by pieces root; the verticle keeps the map. */
-    private final Map<Hash256, Local.FetchOpened> running;
+    private final Map<Hash256, TransferMessage.FetchOpened> running;
 
     private final Map<Integer, Binding> bindings = new LinkedHashMap<>();
     private final Map<TorrentPeerSink, FileSpan> fetches = new LinkedHashMap<>();
@@ -62,7 +62,7 @@ final class TorrentSwarm {
     private long uploaded;
     private long downloaded;
 
-    TorrentSwarm(TorrentLink link, TorrentNetwork network, HeldFiles files, Map<Hash256, Local.FetchOpened> running) {
+    TorrentSwarm(TorrentLink link, TorrentNetwork network, HeldFiles files, Map<Hash256, TransferMessage.FetchOpened> running) {
         this.link = link;
         this.network = network;
         this.files = files;
@@ -149,7 +149,7 @@ final class TorrentSwarm {
         Set<TorrentPeerSink> before = Set.copyOf(fetches.keySet());
         fetches.clear();
         for (Binding binding : bindings.values()) {
-            Local.FetchOpened fetch = running.get(binding.held.metainfo().piecesRoot());
+            TransferMessage.FetchOpened fetch = running.get(binding.held.metainfo().piecesRoot());
             if (fetch != null
                     && fetch.file().pieces().equals(binding.span.stored())
                     && fetches.putIfAbsent(fetch.sources(), binding.span) == null

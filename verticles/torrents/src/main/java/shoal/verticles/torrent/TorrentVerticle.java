@@ -26,7 +26,7 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
@@ -52,7 +52,7 @@ public final class TorrentVerticle extends VerticleBase {
     private final List<URI> ownTrackers;
     private final boolean seedsStore;
     private final Set<TorrentSwarm> swarms = new LinkedHashSet<>();
-    private final Map<Hash256, Local.FetchOpened> fetches = new HashMap<>();
+    private final Map<Hash256, TransferMessage.FetchOpened> fetches = new HashMap<>();
     private final Map<String, Future<List<Metainfo>>> opened = new HashMap<>();
     /** By the v2-only info-hash of each seeded name. */
     private final Map<Hash256, Future<List<TorrentSwarm>>> seeded = new HashMap<>();
@@ -198,7 +198,7 @@ public final class TorrentVerticle extends VerticleBase {
                 .findFirst();
     }
 
-    private Future<List<Metainfo>> open(Local.OpenTorrent wish) {
+    private Future<List<Metainfo>> open(TransferMessage.OpenTorrent wish) {
         String key = wish.link().toMagnet() + " " + wish.folder();
         Future<List<Metainfo>> earlier = opened.get(key);
         if (earlier != null && !earlier.failed()) {

@@ -16,7 +16,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
@@ -77,15 +77,15 @@ public final class TorrentNode implements AutoCloseable {
     }
 
     public List<Metainfo> open(TorrentLink link) {
-        return await(bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
+        return await(bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link)));
     }
 
-    public Future<Local.FileFetched> begin(Metainfo file) {
-        return bus.ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of()));
+    public Future<TransferMessage.FileFetched> begin(Metainfo file) {
+        return bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of()));
     }
 
     /** Fetches the first file of a link. */
-    public Local.FileFetched fetch(TorrentLink link) {
+    public TransferMessage.FileFetched fetch(TorrentLink link) {
         return await(begin(open(link).getFirst()));
     }
 

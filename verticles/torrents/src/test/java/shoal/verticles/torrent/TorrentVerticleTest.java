@@ -56,7 +56,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.TorrentMetadataCache;
@@ -122,7 +122,7 @@ class TorrentVerticleTest {
         return from(TorrentLink.parseMagnet(link.toMagnet().replaceFirst("&.*", "")), peers);
     }
 
-    private void assertArrived(Local.FileFetched fetched) throws IOException {
+    private void assertArrived(TransferMessage.FileFetched fetched) throws IOException {
         assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
         assertEquals(metainfo.piecesRoot(), fetched.piecesRoot());
     }
@@ -136,11 +136,11 @@ class TorrentVerticleTest {
         Endpoint seeder = seeder("torrent.public=true").torrentAddress();
         TorrentNode taker = node();
         assertEquals(List.of(metainfo), taker.open(bare(torrents.hybrid(), seeder)));
-        Local.FileFetched fetched = await(taker.begin(metainfo));
+        TransferMessage.FileFetched fetched = await(taker.begin(metainfo));
         assertArrived(fetched);
         assertEquals(
                 Map.of("rendezvous", 0L, "peers", 0L, "http", 0L, "local", 0L, "torrent", (long) bytes.length),
-                Local.Source.named(fetched.bytesBySource()));
+                TransferMessage.Source.named(fetched.bytesBySource()));
         assertEquals(0, taker.torrents.port(), "a process that is not public does not listen");
     }
 
@@ -209,7 +209,7 @@ class TorrentVerticleTest {
                         : message);
         TorrentNode taker = node();
         Metainfo begun = taker.open(from(link, liar.address())).getFirst();
-        Future<Local.FileFetched> fetching = taker.begin(begun);
+        Future<TransferMessage.FileFetched> fetching = taker.begin(begun);
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": piece \\d+ does not match its hash");
         assertEquals(0, taker.store.find(begun.piecesRoot()).orElseThrow().heldBytes());
         taker.open(from(link, client(v1 ? torrents.v1() : link).address()));
@@ -249,7 +249,7 @@ class TorrentVerticleTest {
                         : message);
         TorrentNode taker = node();
         Future<List<Metainfo>> first =
-                taker.bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(bare(torrents.v1(), liar.address())));
+                taker.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(bare(torrents.v1(), liar.address())));
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": " + words);
         taker.open(bare(torrents.v1(), client(torrents.v1()).address()));
         assertArrived(await(taker.begin(await(first).getFirst())));
@@ -451,7 +451,7 @@ class TorrentVerticleTest {
         server.start();
         open.push(() -> server.stop(0));
         TorrentInfo info = folder(models(), new ByteWriter());
-        Local.FileFetched fetched = node().fetch(TorrentLink.parseMagnet("magnet:?xt=urn:btih:" + info.v1Hash()
+        TransferMessage.FileFetched fetched = node().fetch(TorrentLink.parseMagnet("magnet:?xt=urn:btih:" + info.v1Hash()
                         + "&ws=http://127.0.0.1:" + server.getAddress().getPort() + "/mirror")
                 .withInfo(info, Map.of()));
         assertArrived(fetched);

@@ -5,7 +5,7 @@ import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.CompletionChoice;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -80,7 +80,7 @@ final class AnthropicResponseWriter implements ResponseWriter {
 
     @Override
     public ObjectNode finish() {
-        Local.GenerationNews.Ended ended = source.first().ended();
+        JobMessage.GenerationNews.Ended ended = source.first().ended();
         ObjectNode stop = JsonResponses.object().put("stop_reason", stopReason(ended)).put("stop_sequence", ended.stopText());
         ObjectNode usage = usage(ended.cachedTokens(), ended.tokens());
         source.send(typed("message_delta").set("delta", stop).set("usage", usage));
@@ -93,7 +93,7 @@ final class AnthropicResponseWriter implements ResponseWriter {
         return AnthropicRoutes.error(failure);
     }
 
-    private String stopReason(Local.GenerationNews.Ended ended) {
+    private String stopReason(JobMessage.GenerationNews.Ended ended) {
         if (!ended.stopped()) {
             return "max_tokens";
         }

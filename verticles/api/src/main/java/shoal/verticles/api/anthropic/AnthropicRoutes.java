@@ -14,7 +14,7 @@ import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes and errors of Anthropic's API. */
@@ -38,7 +38,7 @@ public record AnthropicRoutes(ModelRouter models, GenerationService generator) {
                         .tokenize(
                                 request,
                                 model,
-                                () -> new Local.Tokenize(
+                                () -> new JobMessage.Tokenize(
                                         ChatRequestParser.read(AnthropicRequestTranslator.toChat(body), warnings), true, true))
                         .onSuccess(prompt -> JsonResponses.write(
                                 request,
@@ -54,7 +54,7 @@ public record AnthropicRoutes(ModelRouter models, GenerationService generator) {
             default -> failure.status() >= 500 ? "api_error" : failure.type();
         };
         // Claude Code compacts its conversation when it meets this wording.
-        Local.PromptTooLong overflow = failure.overflow();
+        JobMessage.PromptTooLong overflow = failure.overflow();
         String message = overflow == null
                 ? failure.getMessage()
                 : "prompt is too long: " + overflow.promptTokens() + " tokens > " + (overflow.contextLength() - 1)

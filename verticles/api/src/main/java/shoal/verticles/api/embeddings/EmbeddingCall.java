@@ -1,7 +1,7 @@
 package shoal.verticles.api.embeddings;
 
 import java.util.function.Function;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -10,4 +10,4 @@ import tools.jackson.databind.node.ObjectNode;
  * @param field the request's field that holds the inputs, for error messages
  * @param answer runs on a worker
  */
-record EmbeddingCall(String field, Local.Embed request, Function<Local.Embedded, ObjectNode> answer) {}
+record EmbeddingCall(String field, JobMessage.Embed request, Function<JobMessage.Embedded, ObjectNode> answer) {}

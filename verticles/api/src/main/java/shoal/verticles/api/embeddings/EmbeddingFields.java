@@ -7,7 +7,7 @@ import shoal.bridge.model.Pooling;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -21,7 +21,7 @@ final class EmbeddingFields {
     private EmbeddingFields() {}
 
     /** Reads {@code input}: a text, a list of token ids, or a list of either. */
-    static List<Local.Prompt> inputs(JsonNode body) {
+    static List<JobMessage.Prompt> inputs(JsonNode body) {
         JsonNode input = body.path("input");
         if (!input.isArray() || input.path(0).isNumber()) {
             return List.of(input(input, "input"));
@@ -32,15 +32,15 @@ final class EmbeddingFields {
                 .toList();
     }
 
-    private static Local.Prompt input(JsonNode value, String name) {
+    private static JobMessage.Prompt input(JsonNode value, String name) {
         if (value.isArray()) {
-            return new Local.Prompt.Tokens(RequestFields.tokenIds(value, name));
+            return new JobMessage.Prompt.Tokens(RequestFields.tokenIds(value, name));
         }
         if (!value.isString()) {
             throw ApiException.wrong(
                     name, name + " is " + RequestFields.kind(value) + ", it must be a text or a list of token ids");
         }
-        return new Local.Prompt.Text(value.asString());
+        return new JobMessage.Prompt.Text(value.asString());
     }
 
     static List<JsonNode> boundedList(JsonNode body, String name) {
@@ -54,20 +54,20 @@ final class EmbeddingFields {
         return items;
     }
 
-    /** @param truncates whether an input that is too long is cut where the body does not say; null as for {@link Local.Embed} */
-    static Local.Embed request(
+    /** @param truncates whether an input that is too long is cut where the body does not say; null as for {@link JobMessage.Embed} */
+    static JobMessage.Embed request(
             JsonNode body,
             @Nullable String query,
-            List<Local.Prompt> inputs,
+            List<JobMessage.Prompt> inputs,
             @Nullable Boolean truncates,
             int dimensions) {
         int most = RequestFields.truncateAt(body);
         if (most > 0) {
-            return new Local.Embed(query, inputs, true, most, dimensions);
+            return new JobMessage.Embed(query, inputs, true, most, dimensions);
         }
         Boolean truncate =
                 RequestFields.isGiven(body.path("truncate")) ? Boolean.valueOf(RequestFields.flag(body, "truncate")) : truncates;
-        return new Local.Embed(query, inputs, truncate, Integer.MAX_VALUE, dimensions);
+        return new JobMessage.Embed(query, inputs, truncate, Integer.MAX_VALUE, dimensions);
     }
 
     /** @param dimensions 0 for all */
@@ -80,7 +80,7 @@ final class EmbeddingFields {
         return JsonResponses.object().rawValueNode(new RawValue(JsonMapper.shared().writeValueAsString(vector)));
     }
 
-    static ObjectNode listWithUsage(String model, Local.Embedded result) {
+    static ObjectNode listWithUsage(String model, JobMessage.Embedded result) {
         ObjectNode json = JsonResponses.object().put("object", "list").put("model", model);
         json.putObject("usage").put("prompt_tokens", result.tokens()).put("total_tokens", result.tokens());
         return json;

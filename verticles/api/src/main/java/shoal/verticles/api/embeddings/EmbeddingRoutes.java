@@ -15,7 +15,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.JobFailoverDriver;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.trace.Span;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -74,7 +74,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
         return ApiException.wrong("model", "the model '" + model.name() + "' is no " + need.title + "; " + remedy);
     }
 
-    private Future<Local.Embedded> traced(RoutingContext request, Need need, ModelCard model, EmbeddingCall call) {
+    private Future<JobMessage.Embedded> traced(RoutingContext request, Need need, ModelCard model, EmbeddingCall call) {
         String operation = need == Need.EMBEDDING ? "embeddings" : "rerank";
         Span span = RequestSpans.of(request)
                 .child(operation + " " + model.name())
@@ -89,25 +89,25 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
                         .end());
     }
 
-    private Future<Local.Embedded> compute(RoutingContext request, ModelCard model, EmbeddingCall call) {
+    private Future<JobMessage.Embedded> compute(RoutingContext request, ModelCard model, EmbeddingCall call) {
         if (call.request().inputs().isEmpty()) {
-            return Future.succeededFuture(new Local.Embedded(List.of(), 0));
+            return Future.succeededFuture(new JobMessage.Embedded(List.of(), 0));
         }
         if (request.response().closed() || request.response().ended()) {
             throw ApiException.refused("the client has left");
         }
-        Promise<Local.Embedded> result = Promise.promise();
+        Promise<JobMessage.Embedded> result = Promise.promise();
         JobFailoverDriver answer = models.own(
                 models.clusterView().requester(request),
                 model,
                 call.request().by(models.clusterView().user(request)),
                 news -> {
                     switch (news) {
-                        case Local.Embedded vectors -> result.tryComplete(vectors);
-                        case Local.PromptTooLong overflow ->
+                        case JobMessage.Embedded vectors -> result.tryComplete(vectors);
+                        case JobMessage.PromptTooLong overflow ->
                             result.tryFail(ApiException.tooLong(call.field(), overflow, false));
-                        case Local.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
-                        case Local.GenerationNews.Broken broken -> result.tryFail(explain(broken));
+                        case JobMessage.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
+                        case JobMessage.GenerationNews.Broken broken -> result.tryFail(explain(broken));
                         default -> {}
                     }
                 },
@@ -119,7 +119,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
         return result.future();
     }
 
-    private static ApiException explain(Local.GenerationNews.Broken broken) {
+    private static ApiException explain(JobMessage.GenerationNews.Broken broken) {
         return switch (broken.code()) {
             case BUSY -> ApiException.busy(broken.message());
             case LOST, NOT_READY -> ApiException.notReady(broken.message());

@@ -4,7 +4,7 @@ import java.util.List;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -16,7 +16,7 @@ final class OllamaEmbeddings {
     /** {@code POST /api/embed}. */
     static EmbeddingCall read(ObjectNode body, String model) {
         long begun = System.nanoTime();
-        List<Local.Prompt> inputs = isEmpty(body.path("input")) ? List.of() : EmbeddingFields.inputs(body);
+        List<JobMessage.Prompt> inputs = isEmpty(body.path("input")) ? List.of() : EmbeddingFields.inputs(body);
         int dimensions = RequestFields.whole(body, "dimensions", 0, 0, Integer.MAX_VALUE);
         var request = EmbeddingFields.request(body, null, inputs, true, dimensions);
         return new EmbeddingCall("input", request, result -> {
@@ -36,10 +36,10 @@ final class OllamaEmbeddings {
             throw ApiException.wrong(
                     "prompt", "prompt is missing; this route takes prompt, and /api/embed takes input");
         }
-        List<Local.Prompt> inputs = isEmpty(body.path("prompt"))
+        List<JobMessage.Prompt> inputs = isEmpty(body.path("prompt"))
                 ? List.of()
-                : List.of(new Local.Prompt.Text(RequestFields.text(body, "", "prompt")));
-        return new EmbeddingCall("prompt", new Local.Embed(null, inputs, true, Integer.MAX_VALUE, 0), result -> {
+                : List.of(new JobMessage.Prompt.Text(RequestFields.text(body, "", "prompt")));
+        return new EmbeddingCall("prompt", new JobMessage.Embed(null, inputs, true, Integer.MAX_VALUE, 0), result -> {
             float[] vector = inputs.isEmpty() ? new float[0] : result.vectors().getFirst();
             return JsonResponses.object().set("embedding", EmbeddingFields.numbers(vector));
         });

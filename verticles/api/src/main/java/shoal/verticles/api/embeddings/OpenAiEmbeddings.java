@@ -6,7 +6,7 @@ import java.util.Base64;
 import java.util.List;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -16,7 +16,7 @@ final class OpenAiEmbeddings {
     private OpenAiEmbeddings() {}
 
     static EmbeddingCall read(ObjectNode body, String model) {
-        List<Local.Prompt> inputs = EmbeddingFields.inputs(body);
+        List<JobMessage.Prompt> inputs = EmbeddingFields.inputs(body);
         if (inputs.isEmpty()) {
             throw ApiException.wrong("input", "input is an empty list; give at least one text");
         }

@@ -7,7 +7,7 @@ import java.util.stream.IntStream;
 import shoal.bridge.model.Pooling;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -21,8 +21,8 @@ final class Reranking {
         List<String> documents = documents(body);
         int top = RequestFields.whole(body, "top_n", documents.size(), 0, Integer.MAX_VALUE);
         boolean returnDocuments = RequestFields.flag(body, "return_documents");
-        List<Local.Prompt> inputs =
-                documents.stream().<Local.Prompt>map(Local.Prompt.Text::new).toList();
+        List<JobMessage.Prompt> inputs =
+                documents.stream().<JobMessage.Prompt>map(JobMessage.Prompt.Text::new).toList();
         var request = EmbeddingFields.request(body, query, inputs, true, 0);
         return new EmbeddingCall("query and documents", request, result -> {
             List<Float> scores = result.vectors().stream().map(Pooling::score).toList();

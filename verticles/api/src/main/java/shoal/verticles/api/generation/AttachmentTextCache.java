@@ -21,7 +21,7 @@ import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.api.routing.RequestQueues;
 import shoal.verticles.api.routing.Requester;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.document.Document;
 import shoal.verticles.document.DocumentFault;
 import shoal.verticles.document.DocumentReader;
@@ -122,7 +122,7 @@ public final class AttachmentTextCache {
                     : ApiException.wrong("data", refusal);
         }
         var warnings = new RequestWarnings();
-        document.warnings().forEach(text -> warnings.add(new Local.Warning(WARNING, text)));
+        document.warnings().forEach(text -> warnings.add(new JobMessage.Warning(WARNING, text)));
         return warnings.addTo(JsonResponses.object().put("text", document.text()).put("pages", document.pages()));
     }
 
@@ -160,7 +160,7 @@ public final class AttachmentTextCache {
     private static void replace(ContentPartParser.File part, Document document, RequestWarnings warnings) {
         document.warnings()
                 .forEach(text -> warnings.add(
-                        new Local.Warning(WARNING, (part.name().isEmpty() ? "A file" : part.name()) + ": " + text)));
+                        new JobMessage.Warning(WARNING, (part.name().isEmpty() ? "A file" : part.name()) + ": " + text)));
         document.refusal("the file").ifPresentOrElse(part::fail, () -> part.replaceBy(document.text()));
     }
 

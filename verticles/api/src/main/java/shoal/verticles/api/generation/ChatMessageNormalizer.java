@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -164,7 +164,7 @@ public final class ChatMessageNormalizer {
             if (!mayBeNoted) {
                 throw found.refusal();
             }
-            warnings.add(Local.Warning.unreadable("a note stands for a part of type " + found.type()
+            warnings.add(JobMessage.Warning.unreadable("a note stands for a part of type " + found.type()
                     + (found.reason().isEmpty() ? "" : ": " + found.reason())));
             return ImagePartTranslator.text(found.note());
         });

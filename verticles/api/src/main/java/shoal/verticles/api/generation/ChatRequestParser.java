@@ -15,7 +15,7 @@ import shoal.bridge.model.text.reply.Documents;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.core.type.TypeReference;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -31,7 +31,7 @@ public final class ChatRequestParser {
     private ChatRequestParser() {}
 
     /** @throws ApiException naming the field that is wrong */
-    public static Local.Prompt.Chat read(ObjectNode body, RequestWarnings warnings) {
+    public static JobMessage.Prompt.Chat read(ObjectNode body, RequestWarnings warnings) {
         JsonNode messages = body.path("messages");
         if (!messages.isArray() || messages.isEmpty() || messages.size() > MAX_MESSAGES) {
             throw ApiException.wrong(
@@ -43,7 +43,7 @@ public final class ChatRequestParser {
         ChatMessageNormalizer.normalise((ArrayNode) messages);
         ToolDefinitions tools = ToolDefinitions.read(body);
         List<?> offered = tools.offered().stream().map(ChatRequestParser::map).toList();
-        var roles = new Local.Prompt.Chat(
+        var roles = new JobMessage.Prompt.Chat(
                 messages.valueStream()
                         .map(message -> Map.of("role", message.path("role").asString()))
                         .toList(),

@@ -7,20 +7,20 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 /** One of a request's {@code n} completions. It gathers the coordinator's events into blocks, and reports each step to the {@link ResponseWriter}. */
 public final class CompletionChoice {
     private final int index;
     private final String id;
-    private final Local.GenerationAccepted accepted;
+    private final JobMessage.GenerationAccepted accepted;
     private final List<ContentBlock> blocks = new ArrayList<>();
     private final List<ContentBlock> calls = new ArrayList<>();
-    private List<List<Local.Logprob>> promptLogprobs = List.of();
+    private List<List<JobMessage.Logprob>> promptLogprobs = List.of();
     private @Nullable ContentBlock open;
-    private Local.GenerationNews.@Nullable Ended ended;
+    private JobMessage.GenerationNews.@Nullable Ended ended;
 
-    CompletionChoice(int index, String id, Local.GenerationAccepted accepted) {
+    CompletionChoice(int index, String id, JobMessage.GenerationAccepted accepted) {
         this.index = index;
         this.id = id;
         this.accepted = accepted;
@@ -30,7 +30,7 @@ public final class CompletionChoice {
         return index;
     }
 
-    public Local.GenerationAccepted accepted() {
+    public JobMessage.GenerationAccepted accepted() {
         return accepted;
     }
 
@@ -49,8 +49,8 @@ public final class CompletionChoice {
                 .collect(Collectors.joining());
     }
 
-    /** As in {@link Local.GenerationNews.PromptScored}. */
-    public List<List<Local.Logprob>> promptLogprobs() {
+    /** As in {@link JobMessage.GenerationNews.PromptScored}. */
+    public List<List<JobMessage.Logprob>> promptLogprobs() {
         return promptLogprobs;
     }
 
@@ -59,20 +59,20 @@ public final class CompletionChoice {
     }
 
     /** This is known from {@link ResponseWriter#ended} on. */
-    public Local.GenerationNews.Ended ended() {
+    public JobMessage.GenerationNews.Ended ended() {
         return Objects.requireNonNull(ended);
     }
 
-    void scored(Local.GenerationNews.PromptScored scores) {
+    void scored(JobMessage.GenerationNews.PromptScored scores) {
         promptLogprobs = scores.logprobs();
     }
 
-    void add(Local.GenerationNews.Piece piece, ResponseWriter answer) {
+    void add(JobMessage.GenerationNews.Piece piece, ResponseWriter answer) {
         piece.events().forEach(event -> add(event, answer));
         answer.token(this, piece.logprobs());
     }
 
-    void end(Local.GenerationNews.Ended end, ResponseWriter answer) {
+    void end(JobMessage.GenerationNews.Ended end, ResponseWriter answer) {
         ended = end;
         end.events().forEach(event -> add(event, answer));
         close(answer);

@@ -24,7 +24,7 @@ import shoal.verticles.api.routing.BackgroundRequester;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.JobFailoverDriver;
 import shoal.verticles.api.routing.Requester;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
 
 /** One HTTP exchange, from the start of its generations to the last byte of the response. One event loop. */
@@ -53,7 +53,7 @@ final class GenerationExchange {
     private final List<CompletionChoice> choices = new ArrayList<>();
     private final AnswerReceipts receipts;
     private final List<Runnable> earlyNews = new ArrayList<>();
-    private IntFunction<Local.Client> clients = _ -> {
+    private IntFunction<JobMessage.Client> clients = _ -> {
         throw new IllegalStateException("it has not started");
     };
     private @Nullable ResponseWriter answer;
@@ -101,7 +101,7 @@ final class GenerationExchange {
             requester.onEnd(_ -> leave());
         }
         String journal = journal(trace);
-        clients = index -> new Local.Client(generation(index), user, journal, streamed, receipt, trace);
+        clients = index -> new JobMessage.Client(generation(index), user, journal, streamed, receipt, trace);
         startNext();
         return started.future().onFailure(_ -> cancel());
     }
@@ -194,15 +194,15 @@ final class GenerationExchange {
         waitingReason = reason;
     }
 
-    private ApiException failure(int index, Local refusal) {
+    private ApiException failure(int index, JobMessage refusal) {
         return switch (refusal) {
-            case Local.PromptTooLong overflow ->
+            case JobMessage.PromptTooLong overflow ->
                 ApiException.tooLong(
-                        wanted.prompts().get(index) instanceof Local.Prompt.Chat ? "messages" : "prompt",
+                        wanted.prompts().get(index) instanceof JobMessage.Prompt.Chat ? "messages" : "prompt",
                         overflow,
                         wanted.truncation() != null);
-            case Local.BadRequest(String why) -> ApiException.refused(why);
-            case Local.GenerationNews.Broken(ErrorCode code, String why) ->
+            case JobMessage.BadRequest(String why) -> ApiException.refused(why);
+            case JobMessage.GenerationNews.Broken(ErrorCode code, String why) ->
                 switch (code) {
                     case BUSY -> ApiException.busy(why);
                     case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
@@ -217,13 +217,13 @@ final class GenerationExchange {
         };
     }
 
-    private void heard(int index, Local news) {
+    private void heard(int index, JobMessage news) {
         if (over) {
             return;
         }
-        if (news instanceof Local.Waiting waiting) {
+        if (news instanceof JobMessage.Waiting waiting) {
             waits(shared.models().clusterView().spell(waiting.reason()));
-        } else if (news instanceof Local.GenerationAccepted accepted) {
+        } else if (news instanceof JobMessage.GenerationAccepted accepted) {
             accepted.warnings().forEach(warnings::add);
             choices.add(new CompletionChoice(index, generation(index), accepted));
             startNext();
@@ -236,10 +236,10 @@ final class GenerationExchange {
         }
     }
 
-    private void write(ResponseWriter current, CompletionChoice choice, Local news) {
+    private void write(ResponseWriter current, CompletionChoice choice, JobMessage news) {
         switch (news) {
-            case Local.GenerationNews.PromptScored scores -> choice.scored(scores);
-            case Local.GenerationNews.Piece piece -> {
+            case JobMessage.GenerationNews.PromptScored scores -> choice.scored(scores);
+            case JobMessage.GenerationNews.Piece piece -> {
                 if (!piece.logprobs().isEmpty()) {
                     current.weighed(piece.logprobs());
                 }
@@ -248,7 +248,7 @@ final class GenerationExchange {
                     generations.get(choice.index()).finish();
                 }
             }
-            case Local.GenerationNews.Ended ended -> {
+            case JobMessage.GenerationNews.Ended ended -> {
                 receipts.ended(choice.index(), ended.receipt(), endedChoices + 1 == choices.size());
                 choice.end(ended, current);
                 if (++endedChoices == choices.size()) {

@@ -16,7 +16,7 @@ import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -32,14 +32,14 @@ import tools.jackson.databind.node.ObjectNode;
  * @param scorePrompt whether the prompt's tokens get log probabilities too
  */
 public record GenerationRequest(
-        List<Local.Prompt> prompts,
+        List<JobMessage.Prompt> prompts,
         int samplesPerPrompt,
         int maxTokens,
         Sampling sampling,
         SamplingValues chosen,
         List<String> stop,
-        Local.EndTokens endTokens,
-        Local.@Nullable Truncation truncation,
+        JobMessage.EndTokens endTokens,
+        JobMessage.@Nullable Truncation truncation,
         boolean stream,
         boolean logProbabilities,
         boolean scorePrompt) {
@@ -54,7 +54,7 @@ public record GenerationRequest(
     }
 
     /** @throws ApiException naming the field that is wrong */
-    public static GenerationRequest of(ObjectNode body, List<Local.Prompt> prompts, int defaultTokens, boolean echo) {
+    public static GenerationRequest of(ObjectNode body, List<JobMessage.Prompt> prompts, int defaultTokens, boolean echo) {
         int samples = whole(body, "n", 1, 1, MAX_SAMPLES);
         whole(body, "best_of", 1, 1, samples);
         if ((long) samples * prompts.size() > MAX_CHOICES) {
@@ -96,8 +96,8 @@ public record GenerationRequest(
     }
 
     /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */
-    Local.StartGeneration start(int choice, Local.Client client) {
-        return new Local.StartGeneration(
+    JobMessage.StartGeneration start(int choice, JobMessage.Client client) {
+        return new JobMessage.StartGeneration(
                 client.answer(),
                 prompts.get(choice),
                 maxTokens,
@@ -115,13 +115,13 @@ public record GenerationRequest(
     /** The request that a journal has. */
     static GenerationRequest of(Frame.JournalBegun begun) {
         return new GenerationRequest(
-                List.of(new Local.Prompt.Journalled(begun)),
+                List.of(new JobMessage.Prompt.Journalled(begun)),
                 1,
                 begun.maxTokens(),
                 begun.sampling(),
                 SamplingValues.NONE,
                 begun.stop(),
-                Local.EndTokens.OWN,
+                JobMessage.EndTokens.OWN,
                 null,
                 true,
                 begun.chances(),
@@ -141,16 +141,16 @@ public record GenerationRequest(
         return (isGiven(asked) ? flag(body, "logprobs") : top > 0) ? top : -1;
     }
 
-    private static Local.EndTokens endTokens(ObjectNode body) {
+    private static JobMessage.EndTokens endTokens(ObjectNode body) {
         JsonNode further = body.path("stop_token_ids");
-        return new Local.EndTokens(
+        return new JobMessage.EndTokens(
                 flag(body, "ignore_eos"),
                 isGiven(further) ? Set.copyOf(RequestFields.tokenIds(further, "stop_token_ids")) : Set.of());
     }
 
-    private static Local.@Nullable Truncation truncation(ObjectNode body, Local.Prompt prompt) {
+    private static JobMessage.@Nullable Truncation truncation(ObjectNode body, JobMessage.Prompt prompt) {
         JsonNode side = body.path("truncation_side");
-        boolean keepsStart = side.asString("").equals("right") && !(prompt instanceof Local.Prompt.Chat);
+        boolean keepsStart = side.asString("").equals("right") && !(prompt instanceof JobMessage.Prompt.Chat);
         if (isGiven(side) && !keepsStart && !side.asString("").equals("left")) {
             throw ApiException.wrong(
                     "truncation_side", "truncation_side is " + kind(side) + ", allowed are left, and for a text right");
@@ -158,7 +158,7 @@ public record GenerationRequest(
         int most = RequestFields.truncateAt(body);
         return most == 0
                 ? null
-                : new Local.Truncation(most, keepsStart, body.path("num_ctx").asInt(0) == most);
+                : new JobMessage.Truncation(most, keepsStart, body.path("num_ctx").asInt(0) == most);
     }
 
     private static List<String> stop(JsonNode stop) {

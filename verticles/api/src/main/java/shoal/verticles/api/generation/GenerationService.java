@@ -30,7 +30,7 @@ import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.Requester;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -114,7 +114,7 @@ public final class GenerationService {
     }
 
     /** @param reader runs on a worker */
-    public Future<Local.Tokenized> tokenize(RoutingContext request, ModelCard model, Callable<Local.Tokenize> reader) {
+    public Future<JobMessage.Tokenized> tokenize(RoutingContext request, ModelCard model, Callable<JobMessage.Tokenize> reader) {
         return bodies.onWorker(request, reader)
                 .compose(wish -> models.here()
                         .require(model)
@@ -172,7 +172,7 @@ public final class GenerationService {
                 if (own.duty().takesRequests() && models.here().of(own.file()) instanceof CommandBus bus) {
                     adopted = adopted.compose(done -> done
                             ? Future.succeededFuture(true)
-                            : bus.ask(BusAddresses.JOURNAL, new Local.AskJournal(id, user))
+                            : bus.ask(BusAddresses.JOURNAL, new JobMessage.AskJournal(id, user))
                                     .compose(found -> found.begun() instanceof Frame.JournalBegun begun
                                             ? goOn(swarm.model(own.file()), id, begun, forms)
                                                     .map(true)

@@ -2,7 +2,7 @@ package shoal.verticles.api.generation;
 
 import java.util.List;
 import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 
 /** Reads {@code suffix}, with which a completion asks for the text between its prompt and what follows. */
@@ -16,9 +16,9 @@ public final class InfillParamsParser {
     }
 
     /** The text alone if there is no suffix. */
-    public static Local.Prompt prompt(String text, JsonNode body) {
+    public static JobMessage.Prompt prompt(String text, JsonNode body) {
         return hasSuffix(body)
-                ? new Local.Prompt.Gap(text, RequestFields.text(body, "", "suffix"), List.of())
-                : new Local.Prompt.Text(text);
+                ? new JobMessage.Prompt.Gap(text, RequestFields.text(body, "", "suffix"), List.of())
+                : new JobMessage.Prompt.Text(text);
     }
 }

@@ -3,7 +3,7 @@ package shoal.verticles.api.generation;
 import java.util.List;
 import java.util.function.Consumer;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -32,7 +32,7 @@ public interface ResponseWriter {
     default void begin() {}
 
     /** Comes before the steps of a token, if the client wants log probabilities. @param logprobs as for {@link #token} */
-    default void weighed(List<Local.Logprob> logprobs) {}
+    default void weighed(List<JobMessage.Logprob> logprobs) {}
 
     default void opened(CompletionChoice choice, ContentBlock block) {}
 
@@ -40,8 +40,8 @@ public interface ResponseWriter {
 
     default void closed(ContentBlock block) {}
 
-    /** All of one token has been reported. @param logprobs as in {@link Local.GenerationNews.Piece} */
-    default void token(CompletionChoice choice, List<Local.Logprob> logprobs) {}
+    /** All of one token has been reported. @param logprobs as in {@link JobMessage.GenerationNews.Piece} */
+    default void token(CompletionChoice choice, List<JobMessage.Logprob> logprobs) {}
 
     /** Whether the generation may end now, since no more of its text will be shown. */
     default boolean hasEnough() {

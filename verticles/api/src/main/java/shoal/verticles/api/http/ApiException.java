@@ -1,7 +1,7 @@
 package shoal.verticles.api.http;
 
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 /** A request that is answered with an error. Types and codes are OpenAI's; an {@link ErrorFormat} writes them for a client. */
 public final class ApiException extends RuntimeException {
@@ -17,14 +17,14 @@ public final class ApiException extends RuntimeException {
     private final int status;
     private final String code;
     private final @Nullable String parameter;
-    private final transient Local.@Nullable PromptTooLong overflow;
+    private final transient JobMessage.@Nullable PromptTooLong overflow;
 
     private ApiException(
             int status,
             String code,
             @Nullable String parameter,
             String message,
-            Local.@Nullable PromptTooLong overflow) {
+            JobMessage.@Nullable PromptTooLong overflow) {
         super(message);
         this.status = status;
         this.code = code;
@@ -70,7 +70,7 @@ public final class ApiException extends RuntimeException {
      *
      * @param truncated whether all that may be left out has been
      */
-    public static ApiException tooLong(String parameter, Local.PromptTooLong overflow, boolean truncated) {
+    public static ApiException tooLong(String parameter, JobMessage.PromptTooLong overflow, boolean truncated) {
         return new ApiException(
                 400,
                 "context_length_exceeded",
@@ -108,7 +108,7 @@ public final class ApiException extends RuntimeException {
     }
 
     /** The counts of a prompt that is too long; null for any other error. */
-    public Local.@Nullable PromptTooLong overflow() {
+    public JobMessage.@Nullable PromptTooLong overflow() {
         return overflow;
     }
 }

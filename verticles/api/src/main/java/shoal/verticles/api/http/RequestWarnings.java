@@ -5,7 +5,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -18,19 +18,19 @@ public final class RequestWarnings {
     private static final int MAX_LOGGED = 256;
     private static final Set<String> LOGGED = ConcurrentHashMap.newKeySet();
 
-    private final Set<Local.Warning> all = new LinkedHashSet<>();
+    private final Set<JobMessage.Warning> all = new LinkedHashSet<>();
 
     /** @param remark may be empty */
     public void ignored(String subject, String remark) {
         String message = subject + " has no effect here" + (remark.isEmpty() ? "" : ": " + remark);
-        add(Local.Warning.ignored(message));
+        add(JobMessage.Warning.ignored(message));
         if (LOGGED.size() < MAX_LOGGED && LOGGED.add(message)) {
             LOG.info("in a client's request, {}", message);
         }
     }
 
     /** Each code has its own bound, so that many unknown fields cannot hide a truncation. */
-    public void add(Local.Warning warning) {
+    public void add(JobMessage.Warning warning) {
         if (all.stream().filter(each -> each.code().equals(warning.code())).count() < MAX_TOLD) {
             all.add(warning);
         }
@@ -39,7 +39,7 @@ public final class RequestWarnings {
     public ObjectNode addTo(ObjectNode reply) {
         if (!all.isEmpty()) {
             var list = reply.putArray("warnings");
-            for (Local.Warning each : all) {
+            for (JobMessage.Warning each : all) {
                 ObjectNode entry = list.addObject().put("code", each.code()).put("message", each.message());
                 if (each.keptMessages() > 0) {
                     entry.put("kept_messages", each.keptMessages());

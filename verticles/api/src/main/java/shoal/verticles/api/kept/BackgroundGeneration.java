@@ -23,7 +23,7 @@ import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.routing.BackgroundRequester;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.trace.Span;
 import shoal.verticles.trace.Tracer;
 import tools.jackson.databind.JsonNode;
@@ -178,10 +178,10 @@ final class BackgroundGeneration {
         }
 
         @Override
-        public Local.@Nullable Resumed resumed() {
+        public JobMessage.@Nullable Resumed resumed() {
             return transcript.mark().tokens() == 0
                     ? null
-                    : new Local.Resumed(transcript.prompt(), transcript.progress());
+                    : new JobMessage.Resumed(transcript.prompt(), transcript.progress());
         }
 
         @Override
@@ -190,14 +190,14 @@ final class BackgroundGeneration {
         }
 
         @Override
-        public void hear(Local news) {
+        public void hear(JobMessage news) {
             hearsTokens = true;
             switch (news) {
-                case Local.GenerationAccepted accepted ->
+                case JobMessage.GenerationAccepted accepted ->
                     write(new AnswerTranscript.Growth(accepted.prompt().ids(), Progress.NONE, "", "", ""));
-                case Local.GenerationNews.Piece piece ->
+                case JobMessage.GenerationNews.Piece piece ->
                     write(growth(new Progress(List.of(piece.token()), piece.provenance(), 0), piece.events()));
-                case Local.GenerationNews.Ended end -> rest = end.events();
+                case JobMessage.GenerationNews.Ended end -> rest = end.events();
                 default -> {}
             }
         }

@@ -12,8 +12,8 @@ import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Local.Prompt.Gap.Excerpt;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.JobMessage.Prompt.Gap.Excerpt;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -22,7 +22,7 @@ final class InfillRequest {
     private InfillRequest() {}
 
     static TranslatedRequest translate(ObjectNode body) {
-        var gap = new Local.Prompt.Gap(
+        var gap = new JobMessage.Prompt.Gap(
                 text(body, "", "input_prefix") + optional(body, "", "prompt", ""),
                 text(body, "", "input_suffix"),
                 list(body, "input_extra").stream()

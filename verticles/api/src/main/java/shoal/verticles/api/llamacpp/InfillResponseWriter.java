@@ -10,7 +10,7 @@ import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -67,7 +67,7 @@ final class InfillResponseWriter implements ResponseWriter {
     }
 
     @Override
-    public void token(CompletionChoice choice, List<Local.Logprob> weighed) {
+    public void token(CompletionChoice choice, List<JobMessage.Logprob> weighed) {
         if (tokens++ == 0) {
             firstTokenNanos = System.nanoTime();
         }
@@ -98,7 +98,7 @@ final class InfillResponseWriter implements ResponseWriter {
     @Override
     public ObjectNode finish() {
         CompletionChoice choice = source.first();
-        Local.GenerationNews.Ended ended = choice.ended();
+        JobMessage.GenerationNews.Ended ended = choice.ended();
         int prompt = choice.accepted().promptTokens();
         ObjectNode end = unsent().put("stop", true)
                 .put("model", source.model())

@@ -14,7 +14,7 @@ import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -32,11 +32,11 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
     }
 
     private Future<?> tokenize(RoutingContext request, ObjectNode body, ModelCard model) {
-        var prompt = new Local.Prompt.Text(text(body, "", "content"));
+        var prompt = new JobMessage.Prompt.Text(text(body, "", "content"));
         boolean parseSpecial = !isGiven(body.path("parse_special")) || flag(body, "parse_special");
         boolean withPieces = flag(body, "with_pieces");
         return generator
-                .tokenize(request, model, () -> new Local.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
+                .tokenize(request, model, () -> new JobMessage.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
                 .onSuccess(tokens -> {
                     ObjectNode json = JsonResponses.object();
                     ArrayNode entries = json.putArray("tokens");
@@ -71,8 +71,8 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
                 .tokenize(
                         request,
                         model,
-                        () -> new Local.Tokenize(
-                                new Local.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")), false, false))
+                        () -> new JobMessage.Tokenize(
+                                new JobMessage.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")), false, false))
                 .onSuccess(tokens -> JsonResponses.write(
                         request,
                         200,

@@ -22,7 +22,7 @@ import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
@@ -103,7 +103,7 @@ final class OllamaRequest {
             }
             refuse(body, "images", "pictures need the chat template, so leave raw out");
             return translation(
-                    GenerationRequest.of(chat.json(), List.of(new Local.Prompt.Text(prompt)), 0, false), false);
+                    GenerationRequest.of(chat.json(), List.of(new JobMessage.Prompt.Text(prompt)), 0, false), false);
         }
         if (!system.isEmpty()) {
             chat.message("system", system);

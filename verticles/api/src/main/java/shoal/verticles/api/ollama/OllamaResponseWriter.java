@@ -9,7 +9,7 @@ import shoal.verticles.api.generation.CompletionChoice;
 import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -28,7 +28,7 @@ final class OllamaResponseWriter implements ResponseWriter {
     }
 
     @Override
-    public void weighed(List<Local.Logprob> token) {
+    public void weighed(List<JobMessage.Logprob> token) {
         logprobs.add(LogprobJson.entry(token));
     }
 
@@ -78,7 +78,7 @@ final class OllamaResponseWriter implements ResponseWriter {
     @Override
     public ObjectNode finish() {
         CompletionChoice choice = source.first();
-        Local.GenerationNews.Ended ended = choice.ended();
+        JobMessage.GenerationNews.Ended ended = choice.ended();
         ObjectNode end = JsonResponses.object()
                 .put("done", true)
                 .put("done_reason", ended.stopped() ? "stop" : "length")

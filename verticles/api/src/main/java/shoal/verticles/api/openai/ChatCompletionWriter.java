@@ -9,7 +9,7 @@ import shoal.verticles.api.generation.CompletionChoice;
 import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.generation.ToolDefinitions;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -93,7 +93,7 @@ final class ChatCompletionWriter extends CompletionWriter {
     }
 
     @Override
-    public void token(CompletionChoice choice, List<Local.Logprob> logprobs) {
+    public void token(CompletionChoice choice, List<JobMessage.Logprob> logprobs) {
         if (options.logProbabilities()) {
             ObjectNode token = LogprobJson.entry(logprobs);
             logProbabilities(choice).add(token);

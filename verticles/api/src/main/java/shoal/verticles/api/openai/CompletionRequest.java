@@ -17,7 +17,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -48,7 +48,7 @@ final class CompletionRequest {
                 body, request, false, echo ? new TextCompletionWriter.Echo(request.prompts(), promptOnly) : TextCompletionWriter.Echo.NONE);
     }
 
-    private static List<Local.Prompt> prompts(ObjectNode body) {
+    private static List<JobMessage.Prompt> prompts(ObjectNode body) {
         JsonNode prompt = body.path("prompt");
         boolean several =
                 prompt.isArray() && !prompt.isEmpty() && !prompt.get(0).isNumber();
@@ -57,7 +57,7 @@ final class CompletionRequest {
                 .toList();
     }
 
-    private static Local.Prompt prompt(JsonNode one, ObjectNode body) {
+    private static JobMessage.Prompt prompt(JsonNode one, ObjectNode body) {
         if (!one.isString() && !one.isArray()) {
             throw ApiException.wrong(
                     "prompt", "prompt is " + kind(one) + ", it must be one text, token ids, or a list of either");
@@ -67,7 +67,7 @@ final class CompletionRequest {
         }
         return one.isString()
                 ? InfillParamsParser.prompt(one.asString(), body)
-                : new Local.Prompt.Tokens(RequestFields.tokenIds(one, "prompt"));
+                : new JobMessage.Prompt.Tokens(RequestFields.tokenIds(one, "prompt"));
     }
 
     private static TranslatedRequest translation(

@@ -6,7 +6,7 @@ import shoal.verticles.api.generation.CompletionChoice;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -107,10 +107,10 @@ abstract class CompletionWriter implements ResponseWriter {
         return usage;
     }
 
-    private static ObjectNode run(Local.GenerationNews.Ended ended) {
+    private static ObjectNode run(JobMessage.GenerationNews.Ended ended) {
         ObjectNode run = JsonResponses.object();
         ArrayNode stages = run.putArray("stages");
-        for (Local.StageRun stage : ended.stages()) {
+        for (JobMessage.StageRun stage : ended.stages()) {
             ObjectNode entry = stages.addObject().put("node", stage.node().toHex());
             entry.putArray("layers")
                     .add(stage.layers().first())

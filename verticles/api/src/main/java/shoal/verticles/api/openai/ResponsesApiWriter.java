@@ -7,7 +7,7 @@ import shoal.verticles.api.generation.CompletionChoice;
 import shoal.verticles.api.generation.LogprobJson;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -44,7 +44,7 @@ final class ResponsesApiWriter implements ResponseWriter {
     }
 
     @Override
-    public void weighed(List<Local.Logprob> token) {
+    public void weighed(List<JobMessage.Logprob> token) {
         unsent.add(LogprobJson.entry(token));
     }
 
@@ -111,7 +111,7 @@ final class ResponsesApiWriter implements ResponseWriter {
 
     @Override
     public ObjectNode finish() {
-        Local.GenerationNews.Ended ended = source.first().ended();
+        JobMessage.GenerationNews.Ended ended = source.first().ended();
         int prompt = source.first().accepted().promptTokens();
         String status = ended.stopped() ? "completed" : "incomplete";
         ObjectNode response = response(status);
@@ -132,7 +132,7 @@ final class ResponsesApiWriter implements ResponseWriter {
     }
 
     @Override
-    public void token(CompletionChoice choice, List<Local.Logprob> logprobs) {
+    public void token(CompletionChoice choice, List<JobMessage.Logprob> logprobs) {
         if (!choice.blocks().isEmpty() && choice.blocks().getLast().kind() == ContentBlock.Kind.THOUGHT) {
             reasoningTokens++;
         }

@@ -10,7 +10,7 @@ import shoal.verticles.api.generation.ResponseWriter;
 import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.CompletionChoice;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -20,7 +20,7 @@ final class TextCompletionWriter extends CompletionWriter {
      * @param prompts one for each choice, or none
      * @param only whether nothing follows the prompt
      */
-    record Echo(List<Local.Prompt> prompts, boolean only) {
+    record Echo(List<JobMessage.Prompt> prompts, boolean only) {
         static final Echo NONE = new Echo(List.of(), false);
     }
 
@@ -28,7 +28,7 @@ final class TextCompletionWriter extends CompletionWriter {
      * @param offset in code points of the choice's text
      * @param logprobs empty for a prompt's first token, which nothing predicts
      */
-    private record Token(byte[] bytes, int offset, List<Local.Logprob> logprobs) {}
+    private record Token(byte[] bytes, int offset, List<JobMessage.Logprob> logprobs) {}
 
     private static final class Progress {
         final StringBuilder text = new StringBuilder();
@@ -54,7 +54,7 @@ final class TextCompletionWriter extends CompletionWriter {
     }
 
     @Override
-    public void token(CompletionChoice choice, List<Local.Logprob> logprobs) {
+    public void token(CompletionChoice choice, List<JobMessage.Logprob> logprobs) {
         Progress state = progress(choice);
         if (options.logProbabilities() && !echo.only()) {
             add(state, logprobs.getFirst().bytes(), logprobs);
@@ -91,9 +91,9 @@ final class TextCompletionWriter extends CompletionWriter {
     }
 
     private Progress echoed(CompletionChoice choice) {
-        Local.Tokenized prompt = choice.accepted().prompt();
+        JobMessage.Tokenized prompt = choice.accepted().prompt();
         byte[] decoded = prompt.bytes();
-        String text = echo.prompts().get(choice.index()) instanceof Local.Prompt.Text(String given)
+        String text = echo.prompts().get(choice.index()) instanceof JobMessage.Prompt.Text(String given)
                 ? given
                 : new String(decoded, StandardCharsets.UTF_8);
         var state = new Progress();
@@ -111,7 +111,7 @@ final class TextCompletionWriter extends CompletionWriter {
         return state;
     }
 
-    private static void add(Progress state, byte[] bytes, List<Local.Logprob> logprobs) {
+    private static void add(Progress state, byte[] bytes, List<JobMessage.Logprob> logprobs) {
         state.tokens.add(new Token(bytes, Math.max(0, state.offset), logprobs));
         state.offset += codePoints(bytes);
     }

@@ -27,7 +27,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.sending.FileResponses;
 import shoal.verticles.store.ShardStore;
@@ -170,13 +170,13 @@ public final class CopyRoutes {
         Supplier<Future<Metainfo>> look = () -> request.vertx()
                 .executeBlocking(() -> stored(file).metainfo().plain().named(file.name()), false);
         return look.get()
-                .recover(_ -> fetch(request, file, new Local.Part.Header()).compose(_ -> look.get()));
+                .recover(_ -> fetch(request, file, new TransferMessage.Part.Header()).compose(_ -> look.get()));
     }
 
     private Future<Path> locate(RoutingContext request, Frame.FileEntry file, ByteRange range) {
         return request.vertx()
                 .executeBlocking(() -> intact(file, range), false)
-                .recover(_ -> fetch(request, file, new Local.Part.Ranges(List.of(range))));
+                .recover(_ -> fetch(request, file, new TransferMessage.Part.Ranges(List.of(range))));
     }
 
     /** A page asks no source again that has sent it a damaged piece, so the store checks them first. */
@@ -191,16 +191,16 @@ public final class CopyRoutes {
         return Objects.requireNonNull(store).find(file.piecesRoot()).orElseThrow();
     }
 
-    private Future<Path> fetch(RoutingContext request, Frame.FileEntry file, Local.Part part) {
-        var wish = new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
+    private Future<Path> fetch(RoutingContext request, Frame.FileEntry file, TransferMessage.Part part) {
+        var wish = new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
                 .as(Urgency.SOON);
         request.addEndHandler(ended -> {
-            if (ended.failed() && part instanceof Local.Part.Ranges) { // Other pages may wait for the same header.
+            if (ended.failed() && part instanceof TransferMessage.Part.Ranges) { // Other pages may wait for the same header.
                 bus.tell(BusAddresses.FETCH_WITHDRAWN, wish);
             }
         });
         return bus.ask(BusAddresses.FETCH, wish)
-                .map(Local.FileFetched::path)
+                .map(TransferMessage.FileFetched::path)
                 .recover(failure -> Future.failedFuture(ApiException.of(
                         502,
                         "pieces_missing",

@@ -1,7 +1,7 @@
 package shoal.verticles.api.page;
 
 import java.util.List;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -9,8 +9,8 @@ import tools.jackson.databind.node.ObjectNode;
 public final class GroupJson {
     private GroupJson() {}
 
-    public static void write(ArrayNode to, List<Local.GroupState> groups) {
-        for (Local.GroupState group : groups) {
+    public static void write(ArrayNode to, List<StatusMessage.GroupState> groups) {
+        for (StatusMessage.GroupState group : groups) {
             ObjectNode json = to.addObject();
             json.putArray("layers")
                     .add(group.layers().first())

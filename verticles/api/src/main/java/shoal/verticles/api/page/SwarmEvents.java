@@ -10,7 +10,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -19,13 +19,13 @@ final class SwarmEvents {
     private static final Duration LOST_SHOWN = Duration.ofMinutes(1);
 
     /** @param work null before the first pipeline stands */
-    record Look(long nanos, Local.SwarmState state, Local.@Nullable ModelWork work, double generatedTokens) {
-        List<Local.StageWork> stages() {
+    record Look(long nanos, StatusMessage.SwarmState state, StatusMessage.@Nullable ModelWork work, double generatedTokens) {
+        List<StatusMessage.StageWork> stages() {
             return work == null || !state.ready() ? List.of() : work.stages();
         }
     }
 
-    private record Seen(Local.NodeState machine, long nanos) {}
+    private record Seen(StatusMessage.NodeState machine, long nanos) {}
 
     private final NodeId self;
     private final Map<NodeId, Seen> seen = new LinkedHashMap<>();
@@ -39,7 +39,7 @@ final class SwarmEvents {
         Look before = last == null ? now : last;
         last = now;
         double seconds = Math.max(1, now.nanos() - before.nanos()) / 1e9;
-        Local.SwarmState state = now.state();
+        StatusMessage.SwarmState state = now.state();
         ObjectNode json = JsonResponses.object()
                 .put("coordinator", self.toHex())
                 .put("model", state.model())
@@ -61,8 +61,8 @@ final class SwarmEvents {
         ArrayNode stages = json.putArray("stages");
         ArrayNode links = json.putArray("links");
         NodeId from = self;
-        for (Local.StageWork stage : now.stages()) {
-            Local.StageWork earlier = before.stages().stream()
+        for (StatusMessage.StageWork stage : now.stages()) {
+            StatusMessage.StageWork earlier = before.stages().stream()
                     .filter(each ->
                             each.node().equals(stage.node()) && each.layers().equals(stage.layers()))
                     .findFirst()
@@ -110,7 +110,7 @@ final class SwarmEvents {
                         || now.nanos() - each.nanos() > LOST_SHOWN.toNanos());
         now.state().nodes().forEach(machine -> seen.put(machine.node(), new Seen(machine, now.nanos())));
         for (Seen each : seen.values()) {
-            Local.NodeState machine = each.machine();
+            StatusMessage.NodeState machine = each.machine();
             ObjectNode entry = to.addObject();
             ArrayNode layers = entry.put("id", machine.node().toHex())
                     .put("role", machine.role())

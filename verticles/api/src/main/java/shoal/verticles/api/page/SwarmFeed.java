@@ -25,7 +25,7 @@ import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.LocalJobSubmitter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -148,7 +148,7 @@ public final class SwarmFeed {
                     .filter(card -> card.file().equals(shown.file()))
                     .findFirst()
                     .orElse(null);
-            var state = new Local.SwarmState(
+            var state = new StatusMessage.SwarmState(
                     model == null ? null : model.file(),
                     model == null ? null : model.facts(),
                     shown.ready(),
@@ -156,17 +156,17 @@ public final class SwarmFeed {
                     shown.trouble(),
                     0,
                     List.of());
-            return Future.succeededFuture(event(image, state, Local.Work.NONE, cards, ""));
+            return Future.succeededFuture(event(image, state, StatusMessage.Work.NONE, cards, ""));
         }
         return coordinator
-                .ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(true))
+                .ask(BusAddresses.SWARM_STATE, new StatusMessage.AskSwarm(true))
                 .compose(state -> coordinator
-                        .ask(BusAddresses.WORK, new Local.AskWork())
+                        .ask(BusAddresses.WORK, new StatusMessage.AskWork())
                         .map(work -> event(image, state, work, cards, own.waitingReason(coordinator))));
     }
 
     private String event(
-            SwarmEvents image, Local.SwarmState state, Local.Work work, List<ModelCard> cards, String waitingReason) {
+            SwarmEvents image, StatusMessage.SwarmState state, StatusMessage.Work work, List<ModelCard> cards, String waitingReason) {
         long now = System.nanoTime();
         ObjectNode json = image.next(new SwarmEvents.Look(
                 now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
@@ -182,7 +182,7 @@ public final class SwarmFeed {
         return "data: " + json + "\n\n";
     }
 
-    private String remedy(Local.SwarmState state, String waitingReason) {
+    private String remedy(StatusMessage.SwarmState state, String waitingReason) {
         if (state.model() == null) {
             return models.demand().isOn()
                     ? ""

@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 /** One request in flight: its progress, and the way to cancel it. It is open while its client waits or one of its jobs runs. One event loop. */
 public final class InFlightRequest {
@@ -24,7 +24,7 @@ public final class InFlightRequest {
     @Nullable NodeId coordinator;
 
     /** Null unless a prompt is being prefilled, which also happens after a failover. */
-    Local.GenerationNews.@Nullable Prefilling prefill;
+    JobMessage.GenerationNews.@Nullable Prefilling prefill;
 
     int tokens;
     int textsToEmbed;
@@ -82,16 +82,16 @@ public final class InFlightRequest {
     }
 
     /** Adds a job. @param withdraw ends it, and tells its client the reason */
-    public Job add(Local.Job job, Consumer<ApiException> withdraw) {
+    public Job add(JobMessage.Job job, Consumer<ApiException> withdraw) {
         switch (job) {
-            case Local.Embed texts -> textsToEmbed = texts.inputs().size();
-            case Local.StartGeneration text ->
-                tokens += text.resumed() instanceof Local.Resumed had
+            case JobMessage.Embed texts -> textsToEmbed = texts.inputs().size();
+            case JobMessage.StartGeneration text ->
+                tokens += text.resumed() instanceof JobMessage.Resumed had
                         ? had.progress().tokens().size()
                         : 0;
         }
         isResumable |=
-                job instanceof Local.StartGeneration text && text.client().form() != null;
+                job instanceof JobMessage.StartGeneration text && text.client().form() != null;
         var added = new Job(withdraw);
         jobs.add(added);
         isHandedOn = false;
@@ -112,14 +112,14 @@ public final class InFlightRequest {
             lacksMachines = false;
         }
 
-        public void hear(Local news) {
+        public void hear(JobMessage news) {
             switch (news) {
-                case Local.GenerationNews.Piece _ -> {
+                case JobMessage.GenerationNews.Piece _ -> {
                     tokens++;
                     prefill = null;
                 }
-                case Local.GenerationNews.Prefilling progress -> prefill = progress;
-                case Local.Waiting waiting -> lacksMachines = !waiting.reason().isEmpty();
+                case JobMessage.GenerationNews.Prefilling progress -> prefill = progress;
+                case JobMessage.Waiting waiting -> lacksMachines = !waiting.reason().isEmpty();
                 default -> {}
             }
         }

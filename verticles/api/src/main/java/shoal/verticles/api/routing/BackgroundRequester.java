@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -29,13 +29,13 @@ public abstract non-sealed class BackgroundRequester extends Requester {
     }
 
     /** How far the answer has come, perhaps at another machine; null before its first token. */
-    public abstract Local.@Nullable Resumed resumed();
+    public abstract JobMessage.@Nullable Resumed resumed();
 
     /** Completes when the machines with a copy of the answer have its end, or are given up. */
     public abstract Future<?> copied();
 
     /** Gets the job's news, each token once, unless the whole request is handed on. */
-    public abstract void hear(Local news);
+    public abstract void hear(JobMessage news);
 
     public abstract void event(JsonNode event);
 

@@ -29,7 +29,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.hub.ModelCatalogue;
 
 /** The cluster state, as the HTTP routes read it. One event loop. */
@@ -182,9 +182,9 @@ public final class ClusterStateView {
     }
 
     /** As {@link MachineNames#remedy}, for a state that lists its machines; empty unless it waits for more. */
-    public String remedy(Local.SwarmState state) {
-        Function<Predicate<Local.NodeState>, Set<NodeId>> ids = which ->
-                state.nodes().stream().filter(which).map(Local.NodeState::node).collect(Collectors.toSet());
+    public String remedy(StatusMessage.SwarmState state) {
+        Function<Predicate<StatusMessage.NodeState>, Set<NodeId>> ids = which ->
+                state.nodes().stream().filter(which).map(StatusMessage.NodeState::node).collect(Collectors.toSet());
         return state.waitsForNodes()
                 ? MachineNames.of(inventory.members())
                         .remedy(

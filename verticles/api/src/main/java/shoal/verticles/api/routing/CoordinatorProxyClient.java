@@ -28,7 +28,7 @@ import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.requests.InFlightRequest;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -131,13 +131,13 @@ public final class CoordinatorProxyClient {
     }
 
     /** As {@link LocalJobSubmitter#start}, at another coordinator. */
-    JobAttempt start(NodeId coordinator, String model, Local.Job job, Consumer<Local> heard) {
+    JobAttempt start(NodeId coordinator, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
         Future<FrameStream> stream = peers.connect(coordinator).compose(peer -> {
             if (peer.has(Feature.TAKEOVER)) {
                 return peer.open(StreamKind.DOOR);
             }
             heard.accept(
-                    new Local.GenerationNews.Broken(
+                    new JobMessage.GenerationNews.Broken(
                             ErrorCode.LOST,
                             "an older Shoal has taken over, which cannot go on with this answer. Ask again, and update Shoal there"));
             return Future.failedFuture("it is too old");

@@ -32,7 +32,7 @@ import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.SameOriginCheck;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.api.requests.InFlightRequests;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -240,10 +240,10 @@ public final class CoordinatorProxyServer {
             if (gone) {
                 return;
             }
-            Local.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
-            if (!requests.takesJobs(file) && !(job instanceof Local.StartGeneration text && text.resumed() != null)) {
+            JobMessage.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
+            if (!requests.takesJobs(file) && !(job instanceof JobMessage.StartGeneration text && text.resumed() != null)) {
                 // After NOT_READY the job's owner would ask here again and again.
-                tell(new Local.GenerationNews.Broken(
+                tell(new JobMessage.GenerationNews.Broken(
                         ErrorCode.BUSY,
                         "the machine that coordinates this model is shutting down or restarting. Ask again shortly"));
                 return;
@@ -264,14 +264,14 @@ public final class CoordinatorProxyServer {
             if (attempt != null) {
                 attempt.discard();
             }
-            tell(new Local.BadRequest(String.valueOf(why.getMessage())));
+            tell(new JobMessage.BadRequest(String.valueOf(why.getMessage())));
         }
 
-        private void tell(Local news) {
+        private void tell(JobMessage news) {
             if (listed != null) {
                 listed.hear(news);
             }
-            if (!(news instanceof Local.GenerationNews.Prefilling prefill)
+            if (!(news instanceof JobMessage.GenerationNews.Prefilling prefill)
                     || stream.peer().has(Feature.READING)
                             && (listed == null || !prefill.text().isEmpty())) {
                 stream.send(ProxyMessageCodec.write(news));

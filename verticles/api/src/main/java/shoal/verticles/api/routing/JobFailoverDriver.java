@@ -16,7 +16,7 @@ import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.bus.ResponseTiming;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives an {@link AnswerOwner}, which keeps one job of this machine's client going at whichever coordinator leads. One event loop. */
@@ -30,20 +30,20 @@ public final class JobFailoverDriver {
     private final CoordinatorProxyClient proxy;
     private final LocalJobSubmitter own;
     private final ModelCard model;
-    private final Local.Job job;
+    private final JobMessage.Job job;
     private final TokenQuotaMeter.Tab tab;
     private final InFlightRequest.Job listed;
-    private final Consumer<Local> client;
+    private final Consumer<JobMessage> client;
     private final Consumer<String> awaited;
     private final ResponseTiming clock = new ResponseTiming(System.nanoTime());
-    private final AnswerOwner<Local> owner;
+    private final AnswerOwner<JobMessage> owner;
 
     /** Null unless another machine has begun the answer. */
-    private final Local.@Nullable Resumed inherited;
+    private final JobMessage.@Nullable Resumed inherited;
 
-    private final StateMachineDriver<Input<Local>, Effect<Local>> driver;
+    private final StateMachineDriver<Input<JobMessage>, Effect<JobMessage>> driver;
     private @Nullable JobAttempt attempt;
-    private Local.@Nullable GenerationAccepted accepted;
+    private JobMessage.@Nullable GenerationAccepted accepted;
     private long discoveryNanos = System.nanoTime();
     private boolean hasBegun;
     private boolean hasMoved;
@@ -58,10 +58,10 @@ public final class JobFailoverDriver {
             CoordinatorProxyClient proxy,
             LocalJobSubmitter own,
             ModelCard model,
-            Local.Job job,
+            JobMessage.Job job,
             TokenQuotaMeter.Tab tab,
             InFlightRequest request,
-            Consumer<Local> client,
+            Consumer<JobMessage> client,
             Consumer<String> awaited) {
         this.awaited = awaited;
         this.proxy = proxy;
@@ -69,15 +69,15 @@ public final class JobFailoverDriver {
         this.model = model;
         this.job = job;
         this.tab = tab;
-        inherited = job instanceof Local.StartGeneration text ? text.resumed() : null;
+        inherited = job instanceof JobMessage.StartGeneration text ? text.resumed() : null;
         owner = new AnswerOwner<>(inherited == null ? Progress.NONE : inherited.progress());
         if (inherited != null) {
             hasBegun = true;
         }
-        this.client = ((Consumer<Local>) tab::hear).andThen(client);
+        this.client = ((Consumer<JobMessage>) tab::hear).andThen(client);
         driver = new StateMachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
-            client.accept(new Local.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
+            client.accept(new JobMessage.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
         });
         listed = request.add(job, this::withdraw);
     }
@@ -88,7 +88,7 @@ public final class JobFailoverDriver {
         carryOut(new Effect.Discover<>());
     }
 
-    /** As {@link Local.FinishGeneration}. */
+    /** As {@link JobMessage.FinishGeneration}. */
     public void finish() {
         if (attempt != null) {
             attempt.finish();
@@ -113,7 +113,7 @@ public final class JobFailoverDriver {
     private void withdraw(ApiException why) {
         if (attempt != null
                 && accepted != null
-                && job instanceof Local.StartGeneration text
+                && job instanceof JobMessage.StartGeneration text
                 && text.client().form() != null) {
             attempt.discard();
         }
@@ -124,16 +124,16 @@ public final class JobFailoverDriver {
 
     private void refuse(ErrorCode code, String why) {
         if (!cancelled && !hasEnded) {
-            client.accept(new Local.GenerationNews.Broken(code, why));
+            client.accept(new JobMessage.GenerationNews.Broken(code, why));
             cancel();
         }
     }
 
-    private void carryOut(Effect<Local> effect) {
+    private void carryOut(Effect<JobMessage> effect) {
         switch (effect) {
-            case Effect.Start<Local> wish -> start(wish);
-            case Effect.Stop<Local> _ -> Objects.requireNonNull(attempt).stop();
-            case Effect.Ask<Local>(NodeId coordinator) ->
+            case Effect.Start<JobMessage> wish -> start(wish);
+            case Effect.Stop<JobMessage> _ -> Objects.requireNonNull(attempt).stop();
+            case Effect.Ask<JobMessage>(NodeId coordinator) ->
                 proxy.duty(coordinator, model)
                         .onComplete((reply, failure) -> driver.feed(
                                 failure == null
@@ -142,18 +142,18 @@ public final class JobFailoverDriver {
                                                         .equals(model.facts().digest())
                                         ? replied(coordinator, reply)
                                         : new Input.Replied<>(coordinator, null, "")));
-            case Effect.Discover<Local>() -> {
+            case Effect.Discover<JobMessage>() -> {
                 if (System.nanoTime() - discoveryNanos >= 0) {
                     discoveryNanos = System.nanoTime() + DISCOVERY_PAUSE_NANOS;
                     proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
                 }
             }
-            case Effect.Deliver<Local> _
+            case Effect.Deliver<JobMessage> _
             when !hasBegun && tab.refusal() instanceof String why -> {
                 cancel();
-                client.accept(new Local.GenerationNews.Broken(ErrorCode.BUSY, why));
+                client.accept(new JobMessage.GenerationNews.Broken(ErrorCode.BUSY, why));
             }
-            case Effect.Deliver<Local>(Local piece) -> {
+            case Effect.Deliver<JobMessage>(JobMessage piece) -> {
                 hasBegun = true;
                 clock.token();
                 spokeNanos = System.nanoTime();
@@ -163,14 +163,14 @@ public final class JobFailoverDriver {
                     finish();
                 }
             }
-            case Effect.End<Local>(Local last) ->
-                end(hasMoved && last instanceof Local.GenerationNews.Ended whole ? whole.timedBy(clock) : last);
-            case Effect.Fail<Local>(String why) ->
-                end(new Local.GenerationNews.Broken(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
+            case Effect.End<JobMessage>(JobMessage last) ->
+                end(hasMoved && last instanceof JobMessage.GenerationNews.Ended whole ? whole.timedBy(clock) : last);
+            case Effect.Fail<JobMessage>(String why) ->
+                end(new JobMessage.GenerationNews.Broken(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
         }
     }
 
-    private Input<Local> replied(NodeId coordinator, Frame.OnDuty reply) {
+    private Input<JobMessage> replied(NodeId coordinator, Frame.OnDuty reply) {
         boolean works = reply.duty().takesRequests() || reply.duty() == Duty.TAKING_OVER;
         if (works && !reply.reason().isEmpty() && System.nanoTime() - spokeNanos >= WORD_NANOS) {
             spokeNanos = System.nanoTime();
@@ -179,26 +179,26 @@ public final class JobFailoverDriver {
         return new Input.Replied<>(coordinator, reply.duty(), reply.reason());
     }
 
-    private void end(Local last) {
+    private void end(JobMessage last) {
         hasEnded = true;
         listed.close();
         driver.stop();
-        client.accept(isCutShort && last instanceof Local.GenerationNews.Ended ended ? ended.atLimit() : last);
+        client.accept(isCutShort && last instanceof JobMessage.GenerationNews.Ended ended ? ended.atLimit() : last);
     }
 
-    private void start(Effect.Start<Local> wish) {
+    private void start(Effect.Start<JobMessage> wish) {
         int number = wish.attempt();
         hasMoved = number > 1;
         listed.sentTo(wish.coordinator());
         if (hasMoved) {
-            client.accept(new Local.Waiting("", false)); // What the last coordinator waited for holds no longer.
+            client.accept(new JobMessage.Waiting("", false)); // What the last coordinator waited for holds no longer.
         }
         tokens = wish.progress().tokens().size();
-        Local.Job next = job.as(
+        JobMessage.Job next = job.as(
                 hasMoved ? job.id() + "#" + number : job.id(),
                 accepted == null
                         ? inherited
-                        : new Local.Resumed(accepted.prompt().ids(), wish.progress()));
+                        : new JobMessage.Resumed(accepted.prompt().ids(), wish.progress()));
         attempt = proxy.own().equals(wish.coordinator())
                 ? own.start(own.of(model.file()), next, news -> hear(number, news))
                 : proxy.start(wish.coordinator(), model.file(), next, news -> hear(number, news));
@@ -207,28 +207,28 @@ public final class JobFailoverDriver {
         }
     }
 
-    private void hear(int number, Local news) {
+    private void hear(int number, JobMessage news) {
         if (!owner.isCurrent(number)) {
             return;
         }
         listed.hear(news);
         switch (news) {
-            case Local.GenerationAccepted first
+            case JobMessage.GenerationAccepted first
             when accepted == null -> {
                 accepted = first;
                 client.accept(first);
             }
-            case Local.GenerationAccepted _ -> {}
-            case Local.GenerationNews.Prefilling prefill when prefill.text().isEmpty() -> {}
-            case Local.GenerationNews.Prefilling prefill -> {
+            case JobMessage.GenerationAccepted _ -> {}
+            case JobMessage.GenerationNews.Prefilling prefill when prefill.text().isEmpty() -> {}
+            case JobMessage.GenerationNews.Prefilling prefill -> {
                 spokeNanos = System.nanoTime();
                 awaited.accept(prefill.text());
             }
-            case Local.GenerationNews.Piece piece ->
+            case JobMessage.GenerationNews.Piece piece ->
                 driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));
-            case Local.GenerationNews.Broken(ErrorCode code, String why)
+            case JobMessage.GenerationNews.Broken(ErrorCode code, String why)
             when code == ErrorCode.NOT_READY -> driver.feed(new Input.Broken<>(number, why));
-            case Local.GenerationNews.Ended _ -> driver.feed(new Input.Ended<>(number, tokens, news));
+            case JobMessage.GenerationNews.Ended _ -> driver.feed(new Input.Ended<>(number, tokens, news));
             default -> {
                 if (LocalJobSubmitter.isLast(news)) {
                     driver.feed(new Input.Ended<>(number, -1, news));

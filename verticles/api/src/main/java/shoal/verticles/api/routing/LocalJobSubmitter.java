@@ -18,7 +18,8 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.StatusMessage;
 
 /**
  * Gives this process's coordinators their jobs, whichever machine their clients talk to, and counts their tokens.
@@ -28,7 +29,7 @@ public final class LocalJobSubmitter {
     private final CommandBus bus;
     private final ApiMetrics metrics;
     private final Set<Job> jobs = new HashSet<>();
-    private final Map<Integer, Local.Waiting> waiting = new HashMap<>();
+    private final Map<Integer, JobMessage.Waiting> waiting = new HashMap<>();
     /** By their models' files, as they last said. */
     private final Map<String, CommandBus> known = new HashMap<>();
 
@@ -39,7 +40,7 @@ public final class LocalJobSubmitter {
                 BusAddresses.COORDINATES, (from, file) -> know(bus.ofCoordinator(from), file.isEmpty() ? null : file));
         // The HTTP server starts last, so a coordinator may have found its model before.
         bus.coordinators()
-                .forEach(each -> each.ask(BusAddresses.SWARM_STATE, new Local.AskSwarm(false))
+                .forEach(each -> each.ask(BusAddresses.SWARM_STATE, new StatusMessage.AskSwarm(false))
                         .onSuccess(state -> {
                             if (state.model() != null) {
                                 know(each, state.model());
@@ -95,65 +96,65 @@ public final class LocalJobSubmitter {
 
     /** The reason for which a coordinator's requests wait; empty if they do not. */
     public String waitingReason(CommandBus coordinator) {
-        Local.Waiting news = waiting.get(coordinator.coordinator());
+        JobMessage.Waiting news = waiting.get(coordinator.coordinator());
         return news == null ? "" : news.reason();
     }
 
     /** @param heard gets the job's admission, then its news; at any time, why the swarm waits */
-    JobAttempt start(@Nullable CommandBus coordinator, Local.Job wish, Consumer<Local> heard) {
+    JobAttempt start(@Nullable CommandBus coordinator, JobMessage.Job wish, Consumer<JobMessage> heard) {
         var job = new Job(coordinator == null ? -1 : coordinator.coordinator(), wish, heard);
         jobs.add(job);
         if (coordinator == null) {
-            job.replied(new Local.GenerationNews.Broken(
+            job.replied(new JobMessage.GenerationNews.Broken(
                     ErrorCode.NOT_READY, "this machine does not coordinate that model."));
             return job;
         }
         if (!waitingReason(coordinator).isEmpty()) {
             heard.accept(waiting.get(job.coordinator));
         }
-        Future<? extends Local> reply = switch (wish) {
-            case Local.StartGeneration generation -> coordinator.ask(BusAddresses.START_GENERATION, generation);
-            case Local.Embed embedding -> coordinator.ask(BusAddresses.EMBED, embedding);
+        Future<? extends JobMessage> reply = switch (wish) {
+            case JobMessage.StartGeneration generation -> coordinator.ask(BusAddresses.START_GENERATION, generation);
+            case JobMessage.Embed embedding -> coordinator.ask(BusAddresses.EMBED, embedding);
         };
         reply.onComplete((admission, failure) -> job.replied(failure == null ? admission : refusal(failure)));
         return job;
     }
 
-    private static Local refusal(Throwable failure) {
+    private static JobMessage refusal(Throwable failure) {
         String why = String.valueOf(failure.getMessage());
         return !(failure instanceof CommandBus.LocalFailure refused) || refused.code() == ErrorCode.NOT_READY
-                ? new Local.GenerationNews.Broken(ErrorCode.NOT_READY, why)
-                : new Local.BadRequest(why);
+                ? new JobMessage.GenerationNews.Broken(ErrorCode.NOT_READY, why)
+                : new JobMessage.BadRequest(why);
     }
 
     private final class Job implements JobAttempt {
         private final int coordinator;
-        private final Local.Job wish;
-        private final Consumer<Local> heard;
+        private final JobMessage.Job wish;
+        private final Consumer<JobMessage> heard;
         private final MessageConsumer<?> consumer;
 
         /** News can overtake the admission. Null once that has come. */
-        private @Nullable List<Local> early = new ArrayList<>();
+        private @Nullable List<JobMessage> early = new ArrayList<>();
 
-        Job(int coordinator, Local.Job wish, Consumer<Local> heard) {
+        Job(int coordinator, JobMessage.Job wish, Consumer<JobMessage> heard) {
             this.coordinator = coordinator;
             this.wish = wish;
             this.heard = heard;
             consumer = bus.listen(BusAddresses.generation(wish.id()), this::hear);
         }
 
-        void replied(Local admission) {
-            List<Local> before = Objects.requireNonNull(early);
+        void replied(JobMessage admission) {
+            List<JobMessage> before = Objects.requireNonNull(early);
             early = null;
             if (jobs.contains(this)) {
                 hear(admission);
                 before.forEach(this::hear);
-            } else if (admission instanceof Local.GenerationAccepted) {
+            } else if (admission instanceof JobMessage.GenerationAccepted) {
                 cancel(); // The first one may have come before the coordinator knew the job.
             }
         }
 
-        private void hear(Local news) {
+        private void hear(JobMessage news) {
             if (early != null) {
                 early.add(news);
                 return;
@@ -162,9 +163,9 @@ public final class LocalJobSubmitter {
                 return;
             }
             switch (news) {
-                case Local.GenerationAccepted accepted -> metrics.prompt(accepted.promptTokens());
-                case Local.GenerationNews.Piece _ -> metrics.token();
-                case Local.GenerationNews.Ended end ->
+                case JobMessage.GenerationAccepted accepted -> metrics.prompt(accepted.promptTokens());
+                case JobMessage.GenerationNews.Piece _ -> metrics.token();
+                case JobMessage.GenerationNews.Ended end ->
                     metrics.generated(end.tokens(), end.firstTokenMicros(), end.totalMicros());
                 default -> {}
             }
@@ -176,7 +177,7 @@ public final class LocalJobSubmitter {
 
         @Override
         public void finish() {
-            bus.tell(BusAddresses.FINISH_GENERATION, new Local.FinishGeneration(wish.id()));
+            bus.tell(BusAddresses.FINISH_GENERATION, new JobMessage.FinishGeneration(wish.id()));
         }
 
         @Override
@@ -189,12 +190,12 @@ public final class LocalJobSubmitter {
         @Override
         public void discard() {
             if (end()) {
-                bus.tell(BusAddresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), true));
+                bus.tell(BusAddresses.CANCEL_GENERATION, new JobMessage.CancelGeneration(wish.id(), true));
             }
         }
 
         private void cancel() {
-            bus.tell(BusAddresses.CANCEL_GENERATION, new Local.CancelGeneration(wish.id(), false));
+            bus.tell(BusAddresses.CANCEL_GENERATION, new JobMessage.CancelGeneration(wish.id(), false));
         }
 
         private boolean end() {
@@ -204,9 +205,9 @@ public final class LocalJobSubmitter {
     }
 
     /** Whether nothing is heard of a job after this. */
-    static boolean isLast(Local news) {
-        return news instanceof Local.GenerationNews.Ended
-                || news instanceof Local.EmbedOutcome
-                || news instanceof Local.BadRequest;
+    static boolean isLast(JobMessage news) {
+        return news instanceof JobMessage.GenerationNews.Ended
+                || news instanceof JobMessage.EmbedOutcome
+                || news instanceof JobMessage.BadRequest;
     }
 }

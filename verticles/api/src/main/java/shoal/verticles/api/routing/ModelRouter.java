@@ -21,7 +21,8 @@ import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.api.requests.InFlightRequests;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.LifecycleMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -133,15 +134,15 @@ public final class ModelRouter {
     public JobFailoverDriver own(
             @Nullable Requester request,
             ModelCard model,
-            Local.Job job,
-            Consumer<Local> client,
+            JobMessage.Job job,
+            Consumer<JobMessage> client,
             Consumer<String> awaited) {
         TokenQuotaMeter.Tab tab = meter.open(
                 TokenQuotaMeter.isFree(request)
                         ? ""
                         : request != null
                                 ? request.user()
-                                : job instanceof Local.StartGeneration text
+                                : job instanceof JobMessage.StartGeneration text
                                         ? text.client().user()
                                         : "");
         BackgroundRequester absent = request instanceof BackgroundRequester it ? it : null;
@@ -154,7 +155,7 @@ public final class ModelRouter {
                 request != null && request.listed instanceof InFlightRequest open
                         ? open
                         : requests.open(job.user(), model.file(), null),
-                absent == null ? client : ((Consumer<Local>) absent::hear).andThen(client),
+                absent == null ? client : ((Consumer<JobMessage>) absent::hear).andThen(client),
                 why -> awaited.accept(clusterView.spell(why)));
         answer.begin(request == null || request.coordinator == null ? proxy.own() : request.coordinator);
         if (request != null) {
@@ -278,7 +279,7 @@ public final class ModelRouter {
         private Future<Boolean> wake(SwarmPicture swarm, ModelCard model) {
             return swarm.self().equals(swarm.overview(model.file()).leader())
                             && own.of(model.file()) instanceof CommandBus bus
-                    ? bus.ask(BusAddresses.NEED_NODES, new Local.NeedNodes(_ -> {}))
+                    ? bus.ask(BusAddresses.NEED_NODES, new LifecycleMessage.NeedNodes(_ -> {}))
                     : request.isForwarded() ? Future.succeededFuture(false) : proxy.wake();
         }
 

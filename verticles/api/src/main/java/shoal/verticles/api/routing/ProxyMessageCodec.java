@@ -27,7 +27,7 @@ import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.json.JsonFactory;
@@ -71,7 +71,7 @@ final class ProxyMessageCodec {
 
     private ProxyMessageCodec() {}
 
-    static Frame write(Local message) {
+    static Frame write(JobMessage message) {
         var writer = new ProxyMessageCodec();
         writer.put(message);
         return new Frame.DoorMessage(writer.out.asBuffer());
@@ -81,11 +81,11 @@ final class ProxyMessageCodec {
      * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an embedding; and by {@link
      * Addressed#isListed}.
      */
-    static Frame write(Local.Job job, String model) {
+    static Frame write(JobMessage.Job job, String model) {
         var writer = new ProxyMessageCodec();
-        writer.put((Local) job);
+        writer.put((JobMessage) job);
         writer.out.putText(model);
-        return new Frame.DoorMessage((job instanceof Local.Embed ? writer.out.putText(job.user()) : writer.out)
+        return new Frame.DoorMessage((job instanceof JobMessage.Embed ? writer.out.putText(job.user()) : writer.out)
                 .putByte(1)
                 .asBuffer());
     }
@@ -100,19 +100,19 @@ final class ProxyMessageCodec {
         return out.putByte(kind.ordinal());
     }
 
-    private void put(Local message) {
+    private void put(JobMessage message) {
         switch (message) {
-            case Local.StartGeneration job -> put(job);
-            case Local.Embed job -> {
+            case JobMessage.StartGeneration job -> put(job);
+            case JobMessage.Embed job -> {
                 begin(Kind.EMBED);
                 putOptional(job.query(), out::putText);
                 putList(job.inputs(), this::put);
                 putOptional(job.truncate(), this::putFlag);
                 out.putVarint(job.maxTokens()).putVarint(job.dimensions());
             }
-            case Local.CancelGeneration _ -> begin(Kind.DISCARD);
-            case Local.FinishGeneration _ -> begin(Kind.FINISH);
-            case Local.GenerationAccepted(String model, Local.Tokenized prompt, List<Local.Warning> warnings) -> {
+            case JobMessage.CancelGeneration _ -> begin(Kind.DISCARD);
+            case JobMessage.FinishGeneration _ -> begin(Kind.FINISH);
+            case JobMessage.GenerationAccepted(String model, JobMessage.Tokenized prompt, List<JobMessage.Warning> warnings) -> {
                 begin(Kind.ACCEPTED).putText(model);
                 putTokens(prompt.ids());
                 putList(
@@ -124,19 +124,19 @@ final class ProxyMessageCodec {
                     warnings.forEach(warning -> out.putVarint(warning.keptMessages()));
                 }
             }
-            case Local.PromptTooLong(int tokens, int context) ->
+            case JobMessage.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
-            case Local.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
-            case Local.GenerationNews.Prefilling(String text, int percent, List<String> machines) -> {
+            case JobMessage.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
+            case JobMessage.GenerationNews.Prefilling(String text, int percent, List<String> machines) -> {
                 begin(Kind.PREFILLING).putText(text).putVarint(percent + 1);
                 putList(machines, out::putText);
             }
-            case Local.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
-            case Local.GenerationNews.PromptScored(var scores) -> {
+            case JobMessage.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
+            case JobMessage.GenerationNews.PromptScored(var scores) -> {
                 begin(Kind.SCORES);
                 putList(scores, this::putLogprobs);
             }
-            case Local.GenerationNews.Piece piece -> {
+            case JobMessage.GenerationNews.Piece piece -> {
                 begin(Kind.PIECE);
                 putList(piece.events(), this::put);
                 putLogprobs(piece.logprobs());
@@ -146,10 +146,10 @@ final class ProxyMessageCodec {
                     out.putVarint(piece.cachedTokens());
                 }
             }
-            case Local.GenerationNews.Ended end -> put(end);
-            case Local.GenerationNews.Broken(ErrorCode code, String why) ->
+            case JobMessage.GenerationNews.Ended end -> put(end);
+            case JobMessage.GenerationNews.Broken(ErrorCode code, String why) ->
                 begin(Kind.BROKEN).putVarint(code.number()).putText(why);
-            case Local.Embedded(List<float[]> vectors, int tokens) -> {
+            case JobMessage.Embedded(List<float[]> vectors, int tokens) -> {
                 begin(Kind.EMBEDDED);
                 putList(
                         vectors,
@@ -161,7 +161,7 @@ final class ProxyMessageCodec {
         }
     }
 
-    private void put(Local.StartGeneration job) {
+    private void put(JobMessage.StartGeneration job) {
         begin(Kind.GENERATE);
         put(job.prompt());
         FrameEncoder.putSampling(out.putVarint(job.maxTokens()), job.sampling());
@@ -174,7 +174,7 @@ final class ProxyMessageCodec {
                 cut -> out.putVarint(cut.maxTokens()).putByte((cut.keepsStart() ? 1 : 0) | (cut.lenient() ? 2 : 0)));
         putFlag(job.logprobs());
         putFlag(job.scorePrompt());
-        Local.Client client = job.client();
+        JobMessage.Client client = job.client();
         out.putText(client.answer()).putText(client.user());
         putOptional(client.form(), out::putText);
         putFlag(client.streamed());
@@ -186,19 +186,19 @@ final class ProxyMessageCodec {
         });
     }
 
-    private void put(Local.Prompt prompt) {
+    private void put(JobMessage.Prompt prompt) {
         switch (prompt) {
-            case Local.Prompt.Text(String text) -> out.putByte(0).putText(text);
-            case Local.Prompt.Tokens(List<Integer> ids) -> {
+            case JobMessage.Prompt.Text(String text) -> out.putByte(0).putText(text);
+            case JobMessage.Prompt.Tokens(List<Integer> ids) -> {
                 out.putByte(1);
                 putTokens(ids);
             }
-            case Local.Prompt.Gap gap -> {
+            case JobMessage.Prompt.Gap gap -> {
                 out.putByte(2).putText(gap.before()).putText(gap.after());
                 putList(gap.excerpts(), each -> out.putText(each.name()).putText(each.text()));
             }
-            case Local.Prompt.Chat chat -> out.putByte(3).putSizedBytes(JSON.writeValueAsBytes(chat));
-            case Local.Prompt.Journalled(Frame.JournalBegun begun) ->
+            case JobMessage.Prompt.Chat chat -> out.putByte(3).putSizedBytes(JSON.writeValueAsBytes(chat));
+            case JobMessage.Prompt.Journalled(Frame.JournalBegun begun) ->
                 out.putByte(4).putSizedBytes(FrameEncoder.toBytes(begun));
         }
     }
@@ -213,7 +213,7 @@ final class ProxyMessageCodec {
         }
     }
 
-    private void put(Local.GenerationNews.Ended end) {
+    private void put(JobMessage.GenerationNews.Ended end) {
         begin(Kind.ENDED);
         putList(end.events(), this::put);
         out.putByte(end.reason().ordinal());
@@ -233,7 +233,7 @@ final class ProxyMessageCodec {
         putOptional(end.receipt(), out::putText);
     }
 
-    private void putLogprobs(List<Local.Logprob> logprobs) {
+    private void putLogprobs(List<JobMessage.Logprob> logprobs) {
         putList(
                 logprobs,
                 each -> FrameEncoder.putFloat(
@@ -264,7 +264,7 @@ final class ProxyMessageCodec {
      * @param job the id that a job or a wish to finish gets here
      * @throws MalformedException if the frame holds no such message
      */
-    static Local read(Frame frame, String job) {
+    static JobMessage read(Frame frame, String job) {
         return read(frame, job, Reader::message);
     }
 
@@ -272,17 +272,17 @@ final class ProxyMessageCodec {
      * @param model empty from a version that names none
      * @param isListed whether the sender lists its open requests itself, as it does from 0.6 on
      */
-    record Addressed(Local.Job job, String model, boolean isListed) {}
+    record Addressed(JobMessage.Job job, String model, boolean isListed) {}
 
     /** @throws MalformedException if the frame holds no job */
     static Addressed readJob(Frame frame, String id) {
         return read(frame, id, reader -> {
-            if (!(reader.message() instanceof Local.Job job)) {
+            if (!(reader.message() instanceof JobMessage.Job job)) {
                 throw new MalformedException("a door's first message is a job");
             }
             String model = reader.in().remaining() == 0 ? "" : reader.shortText();
             return new Addressed(
-                    job instanceof Local.Embed && reader.in().remaining() > 0 ? job.by(reader.shortText()) : job,
+                    job instanceof JobMessage.Embed && reader.in().remaining() > 0 ? job.by(reader.shortText()) : job,
                     model,
                     reader.in().remaining() > 0 && reader.flag());
         });
@@ -300,11 +300,11 @@ final class ProxyMessageCodec {
     }
 
     private record Reader(ByteCursor in, String job) {
-        Local message() {
+        JobMessage message() {
             return switch (Kind.values()[number(Kind.values().length - 1)]) {
                 case GENERATE -> generation();
                 case EMBED ->
-                    new Local.Embed(
+                    new JobMessage.Embed(
                             job,
                             optional(this::text),
                             list(this::prompt),
@@ -312,82 +312,82 @@ final class ProxyMessageCodec {
                             number(),
                             number(),
                             "");
-                case DISCARD -> new Local.CancelGeneration(job, true);
-                case FINISH -> new Local.FinishGeneration(job);
+                case DISCARD -> new JobMessage.CancelGeneration(job, true);
+                case FINISH -> new JobMessage.FinishGeneration(job);
                 case ACCEPTED ->
-                    new Local.GenerationAccepted(
+                    new JobMessage.GenerationAccepted(
                             text(),
                             tokenized(),
-                            list(() -> new Local.Warning(text(), text())).stream()
+                            list(() -> new JobMessage.Warning(text(), text())).stream()
                                     .map(warning -> in.remaining() == 0 ? warning : warning.keeping(number()))
                                     .toList());
-                case TOO_LONG -> new Local.PromptTooLong(number(), number());
-                case BAD_REQUEST -> new Local.BadRequest(text());
+                case TOO_LONG -> new JobMessage.PromptTooLong(number(), number());
+                case BAD_REQUEST -> new JobMessage.BadRequest(text());
                 case PREFILLING ->
-                    new Local.GenerationNews.Prefilling(
+                    new JobMessage.GenerationNews.Prefilling(
                             text(),
                             in.remaining() == 0 ? -1 : number(101) - 1,
                             in.remaining() == 0 ? List.of() : list(this::shortText));
-                case WAITING -> new Local.Waiting(text(), false);
-                case SCORES -> new Local.GenerationNews.PromptScored(list(this::logprobs));
+                case WAITING -> new JobMessage.Waiting(text(), false);
+                case SCORES -> new JobMessage.GenerationNews.PromptScored(list(this::logprobs));
                 case PIECE ->
-                    new Local.GenerationNews.Piece(
+                    new JobMessage.GenerationNews.Piece(
                             list(this::event),
                             logprobs(),
                             ChosenToken.read(in),
                             Provenance.read(in),
                             in.remaining() == 0 ? -1 : number());
                 case ENDED -> ended();
-                case BROKEN -> new Local.GenerationNews.Broken(ErrorCode.ofNumber(number()), text());
-                case EMBEDDED -> new Local.Embedded(list(this::vector), number());
+                case BROKEN -> new JobMessage.GenerationNews.Broken(ErrorCode.ofNumber(number()), text());
+                case EMBEDDED -> new JobMessage.Embedded(list(this::vector), number());
             };
         }
 
-        private Local generation() {
-            return new Local.StartGeneration(
+        private JobMessage generation() {
+            return new JobMessage.StartGeneration(
                     job,
                     prompt(),
                     number(Frame.Generate.MAX_TOKENS),
                     FrameDecoder.readSampling(in),
                     FrameDecoder.readSamplingValues(in),
                     FrameDecoder.readList(in, "stop texts", Frame.Generate.MAX_STOPS, 1, this::shortText),
-                    new Local.EndTokens(flag(), Set.copyOf(list(this::number))),
+                    new JobMessage.EndTokens(flag(), Set.copyOf(list(this::number))),
                     optional(this::truncation),
                     flag(),
                     flag(),
-                    new Local.Client(
+                    new JobMessage.Client(
                             shortText(),
                             shortText(),
                             optional(this::shortText),
                             flag(),
                             flag(),
                             TraceContext.parse(optional(this::shortText))),
-                    optional(() -> new Local.Resumed(list(this::number), Progress.read(in))));
+                    optional(() -> new JobMessage.Resumed(list(this::number), Progress.read(in))));
         }
 
-        private Local.Prompt prompt() {
+        private JobMessage.Prompt prompt() {
             return switch (number(4)) {
-                case 0 -> new Local.Prompt.Text(text());
-                case 1 -> new Local.Prompt.Tokens(list(this::number));
+                case 0 -> new JobMessage.Prompt.Text(text());
+                case 1 -> new JobMessage.Prompt.Tokens(list(this::number));
                 case 2 ->
-                    new Local.Prompt.Gap(text(), text(), list(() -> new Local.Prompt.Gap.Excerpt(text(), text())));
-                case 3 -> JSON.readValue(bytes(), Local.Prompt.Chat.class);
+                    new JobMessage.Prompt.Gap(text(), text(), list(() -> new JobMessage.Prompt.Gap.Excerpt(text(), text())));
+                case 3 -> JSON.readValue(bytes(), JobMessage.Prompt.Chat.class);
                 default -> {
                     var frames = new ArrayList<Frame>();
                     new FrameDecoder(StreamKind.JOURNAL).feed(ByteBuffer.wrap(bytes()), frames::add);
                     if (frames.size() != 1 || !(frames.getFirst() instanceof Frame.JournalBegun begun)) {
                         throw new MalformedException("a journalled prompt is no JOURNAL_BEGUN");
                     }
-                    yield new Local.Prompt.Journalled(begun);
+                    yield new JobMessage.Prompt.Journalled(begun);
                 }
             };
         }
 
-        private Local.Tokenized tokenized() {
+        private JobMessage.Tokenized tokenized() {
             List<Integer> ids = list(this::number);
             var vocabulary = new HashMap<Integer, byte[]>();
             list(() -> Map.entry(number(), bytes())).forEach(each -> vocabulary.put(each.getKey(), each.getValue()));
-            return new Local.Tokenized(ids, id -> vocabulary.getOrDefault(id, new byte[0]));
+            return new JobMessage.Tokenized(ids, id -> vocabulary.getOrDefault(id, new byte[0]));
         }
 
         private ReplyEvent event() {
@@ -400,8 +400,8 @@ final class ProxyMessageCodec {
             };
         }
 
-        private Local ended() {
-            return new Local.GenerationNews.Ended(
+        private JobMessage ended() {
+            return new JobMessage.GenerationNews.Ended(
                     list(this::event),
                     Frame.StopReason.values()[number(Frame.StopReason.values().length - 1)],
                     optional(this::text),
@@ -409,15 +409,15 @@ final class ProxyMessageCodec {
                     number(),
                     in.readVarint("microseconds", 0, Varint.MAX),
                     in.readVarint("microseconds", 0, Varint.MAX),
-                    list(() -> new Local.StageRun(
+                    list(() -> new JobMessage.StageRun(
                             new NodeId(in.readHash("node")), new LayerRange(number(), number()), text())),
                     number(),
                     flag(),
                     optional(this::text));
         }
 
-        private List<Local.Logprob> logprobs() {
-            return list(() -> new Local.Logprob(number(), bytes(), FrameDecoder.readFloat(in, "log probability")));
+        private List<JobMessage.Logprob> logprobs() {
+            return list(() -> new JobMessage.Logprob(number(), bytes(), FrameDecoder.readFloat(in, "log probability")));
         }
 
         private float[] vector() {
@@ -437,10 +437,10 @@ final class ProxyMessageCodec {
             return (int) in.readVarint("a number", 0, most);
         }
 
-        private Local.Truncation truncation() {
+        private JobMessage.Truncation truncation() {
             int most = number();
             long bits = in.readVarint("truncation", 0, 3);
-            return new Local.Truncation(most, (bits & 1) != 0, (bits & 2) != 0);
+            return new JobMessage.Truncation(most, (bits & 1) != 0, (bits & 2) != 0);
         }
 
         private boolean flag() {

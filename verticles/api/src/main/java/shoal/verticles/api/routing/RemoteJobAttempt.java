@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.peer.FrameStream;
 
 /** A job at another machine's coordinator. One event loop. */
@@ -15,18 +15,18 @@ final class RemoteJobAttempt implements JobAttempt {
     private static final long DISCARD_MILLIS = 2000;
 
     private final Vertx vertx;
-    private final Consumer<Local> heard;
+    private final Consumer<JobMessage> heard;
     private final Future<FrameStream> stream;
     private boolean over;
     private boolean isSent;
 
     /** @param heard as for {@link LocalJobSubmitter#start}; a stream that breaks is {@link ErrorCode#NOT_READY} */
-    RemoteJobAttempt(Vertx vertx, Future<FrameStream> opening, String model, Local.Job job, Consumer<Local> heard) {
+    RemoteJobAttempt(Vertx vertx, Future<FrameStream> opening, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
         this.vertx = vertx;
         this.heard = heard;
         stream = opening;
         Future<Frame> written = vertx.executeBlocking(() -> ProxyMessageCodec.write(job, model), false)
-                .onFailure(tooLarge -> hear(new Local.BadRequest(
+                .onFailure(tooLarge -> hear(new JobMessage.BadRequest(
                         "the request cannot be handed to the coordinator: " + tooLarge.getMessage())));
         Future.all(opening, written)
                 .onFailure(failure -> lost(String.valueOf(failure.getMessage())))
@@ -45,18 +45,18 @@ final class RemoteJobAttempt implements JobAttempt {
         try {
             hear(
                     frame instanceof Frame.Refused(ErrorCode code, String why)
-                            ? new Local.GenerationNews.Broken(code, why)
+                            ? new JobMessage.GenerationNews.Broken(code, why)
                             : ProxyMessageCodec.read(frame, ""));
         } catch (MalformedException malformed) {
-            hear(new Local.GenerationNews.Broken(ErrorCode.MALFORMED, String.valueOf(malformed.getMessage())));
+            hear(new JobMessage.GenerationNews.Broken(ErrorCode.MALFORMED, String.valueOf(malformed.getMessage())));
         }
     }
 
     private void lost(String why) {
-        hear(new Local.GenerationNews.Broken(ErrorCode.NOT_READY, why));
+        hear(new JobMessage.GenerationNews.Broken(ErrorCode.NOT_READY, why));
     }
 
-    private void hear(Local news) {
+    private void hear(JobMessage news) {
         if (!over) {
             if (LocalJobSubmitter.isLast(news)) {
                 over = true;
@@ -69,7 +69,7 @@ final class RemoteJobAttempt implements JobAttempt {
     @Override
     public void finish() {
         if (!over) {
-            stream.onSuccess(open -> open.send(ProxyMessageCodec.write(new Local.FinishGeneration(""))));
+            stream.onSuccess(open -> open.send(ProxyMessageCodec.write(new JobMessage.FinishGeneration(""))));
         }
     }
 
@@ -88,7 +88,7 @@ final class RemoteJobAttempt implements JobAttempt {
         } else if (!over) {
             over = true;
             stream.onSuccess(open -> {
-                open.send(ProxyMessageCodec.write(new Local.CancelGeneration("", true)));
+                open.send(ProxyMessageCodec.write(new JobMessage.CancelGeneration("", true)));
                 vertx.setTimer(DISCARD_MILLIS, _ -> open.reset());
             });
         }

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.membership.PeopleRecord;
 
 /** Counts the tokens of people's jobs, and refuses a person whose day's tokens are used up. One event loop. */
@@ -90,11 +90,11 @@ public final class TokenQuotaMeter {
                             .isEmpty();
         }
 
-        void hear(Local news) {
+        void hear(JobMessage news) {
             switch (news) {
-                case Local.GenerationAccepted accepted ->
+                case JobMessage.GenerationAccepted accepted ->
                     unbookedPrompt = accepted.prompt().ids();
-                case Local.GenerationNews.Piece piece -> {
+                case JobMessage.GenerationNews.Piece piece -> {
                     running.add(this);
                     if (piece.cachedTokens() >= 0) {
                         bookPrompt(piece.cachedTokens());
@@ -103,12 +103,12 @@ public final class TokenQuotaMeter {
                         count(0);
                     }
                 }
-                case Local.Embedded vectors -> count(vectors.tokens());
-                case Local.GenerationNews.Ended ended -> {
+                case JobMessage.Embedded vectors -> count(vectors.tokens());
+                case JobMessage.GenerationNews.Ended ended -> {
                     bookPrompt(ended.cachedTokens());
                     close();
                 }
-                case Local.GenerationNews.Broken _ -> {
+                case JobMessage.GenerationNews.Broken _ -> {
                     unbookedPrompt = List.of(); // The swarm has failed, not the person.
                     close();
                 }

@@ -31,7 +31,7 @@ import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.SameOriginCheck;
 import shoal.verticles.api.requests.InFlightRequests;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.FrameStream;
@@ -124,7 +124,7 @@ class CoordinatorProxyServerTest {
                         "peer",
                         member,
                         "onFrame",
-                        ProxyMessageCodec.write(new Local.FinishGeneration("")),
+                        ProxyMessageCodec.write(new JobMessage.FinishGeneration("")),
                         "refuse",
                         refusals));
         var metrics = new ApiMetrics();

@@ -22,47 +22,47 @@ import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.SamplingValues;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 class ProxyMessageCodecTest {
-    private static Local.StartGeneration job(Local.Prompt prompt) {
+    private static JobMessage.StartGeneration job(JobMessage.Prompt prompt) {
         var progress = new Progress(
                 List.of(new ChosenToken(5, -1, List.of(), new SamplingState(3))), new Provenance("cpu", true), 1);
-        return new Local.StartGeneration(
+        return new JobMessage.StartGeneration(
                 "id",
                 prompt,
                 9,
                 Sampling.GREEDY.withSeed(-1),
                 SamplingValues.NONE,
                 List.of("Ende ß"),
-                new Local.EndTokens(true, Set.of(7)),
-                new Local.Truncation(100, true, true),
+                new JobMessage.EndTokens(true, Set.of(7)),
+                new JobMessage.Truncation(100, true, true),
                 true,
                 false,
-                new Local.Client("answer", "user", "{}", true, true, null),
-                new Local.Resumed(List.of(1, 2), progress));
+                new JobMessage.Client("answer", "user", "{}", true, true, null),
+                new JobMessage.Resumed(List.of(1, 2), progress));
     }
 
-    static List<Local> messages() {
+    static List<JobMessage> messages() {
         List<?> conversation = List.of(Map.of("role", "user", "content", "🐟", "weight", 1.0, "turn", 1));
         return List.of(
-                job(new Local.Prompt.Text("Once")),
-                job(new Local.Prompt.Tokens(List.of(1, 2))),
-                job(new Local.Prompt.Gap("a", "b", List.of(new Local.Prompt.Gap.Excerpt("c", "d")))),
-                job(new Local.Prompt.Chat(
+                job(new JobMessage.Prompt.Text("Once")),
+                job(new JobMessage.Prompt.Tokens(List.of(1, 2))),
+                job(new JobMessage.Prompt.Gap("a", "b", List.of(new JobMessage.Prompt.Gap.Excerpt("c", "d")))),
+                job(new JobMessage.Prompt.Chat(
                         conversation,
                         List.of(Map.of()),
                         Map.of("think", false),
                         ToolChoice.AUTO,
                         Map.of("type", "object"))),
-                job(new Local.Prompt.Journalled(
+                job(new JobMessage.Prompt.Journalled(
                         new Frame.JournalBegun("a", "{}", "", List.of(1), 3, Sampling.GREEDY, List.of(), true))),
-                new Local.Embed("id", "query", List.of(new Local.Prompt.Text("text")), true, 5, 2, ""),
-                new Local.FinishGeneration("id"),
-                new Local.PromptTooLong(600, 512),
-                new Local.BadRequest("no"),
-                new Local.GenerationNews.Broken(ErrorCode.NOT_READY, "later"),
-                new Local.GenerationNews.Ended(
+                new JobMessage.Embed("id", "query", List.of(new JobMessage.Prompt.Text("text")), true, 5, 2, ""),
+                new JobMessage.FinishGeneration("id"),
+                new JobMessage.PromptTooLong(600, 512),
+                new JobMessage.BadRequest("no"),
+                new JobMessage.GenerationNews.Broken(ErrorCode.NOT_READY, "later"),
+                new JobMessage.GenerationNews.Ended(
                         List.of(
                                 new ReplyEvent.Thought("a"),
                                 new ReplyEvent.CallStart("b"),
@@ -82,7 +82,7 @@ class ProxyMessageCodecTest {
 
     @ParameterizedTest
     @MethodSource("messages")
-    void aMessageArrivesAsItWasAndIsRefusedWhenItIsCutShort(Local message) {
+    void aMessageArrivesAsItWasAndIsRefusedWhenItIsCutShort(JobMessage message) {
         ByteBuffer bytes = ((Frame.DoorMessage) ProxyMessageCodec.write(message)).message();
         assertEquals(message, ProxyMessageCodec.read(new Frame.DoorMessage(bytes.duplicate()), "id"));
         for (int size = 1; size < bytes.remaining(); size++) {
@@ -93,14 +93,14 @@ class ProxyMessageCodecTest {
 
     @Test
     void theLargestImageFits() {
-        var chat = new Local.Prompt.Chat(
+        var chat = new JobMessage.Prompt.Chat(
                 List.of(Map.of("image", "A".repeat(32 << 20))), null, Map.of(), ToolChoice.AUTO, null);
         assertTrue(job(chat).equals(ProxyMessageCodec.read(ProxyMessageCodec.write(job(chat)), "id")));
     }
 
     @Test
     void anEmbeddingKeepsItsUser() {
-        var job = new Local.Embed("id", null, List.of(new Local.Prompt.Text("text")), true, 5, 2, "ann");
+        var job = new JobMessage.Embed("id", null, List.of(new JobMessage.Prompt.Text("text")), true, 5, 2, "ann");
         assertEquals(
                 new ProxyMessageCodec.Addressed(job, "m", true),
                 ProxyMessageCodec.readJob(ProxyMessageCodec.write(job, "m"), "id"));

@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.member.Charter;
 import shoal.codec.people.Person;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmStore;
@@ -32,8 +32,8 @@ final class TokenQuotaMeterTest {
         var meter = new TokenQuotaMeter(people);
         for (int cached : List.of(0, told)) {
             TokenQuotaMeter.Tab tab = meter.open(ann.user());
-            tab.hear(new Local.GenerationAccepted("m", new Local.Tokenized(PROMPT, _ -> new byte[0])));
-            tab.hear(new Local.GenerationNews.Piece(List.of(), List.of(), null, null, cached));
+            tab.hear(new JobMessage.GenerationAccepted("m", new JobMessage.Tokenized(PROMPT, _ -> new byte[0])));
+            tab.hear(new JobMessage.GenerationNews.Piece(List.of(), List.of(), null, null, cached));
             tab.close();
         }
         assertEquals(2001 + cost, people.usage().tokensToday(ann));

@@ -41,7 +41,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
@@ -240,7 +240,7 @@ public final class FetchCommand implements Callable<Integer> {
         if (WebAddress.isMeant(what)) {
             return fetchAddress(WebAddress.parse(what), progress);
         }
-        Local.Part part = layers == null ? new Local.Part.Whole() : new Local.Part.Layers(LayerRange.parse(layers));
+        TransferMessage.Part part = layers == null ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Layers(LayerRange.parse(layers));
         TorrentLink link = link();
         var origins = new LinkedHashSet<>(from);
         var servers = new LinkedHashSet<>(webSeeds);
@@ -273,7 +273,7 @@ public final class FetchCommand implements Callable<Integer> {
                     BusAddresses.FETCH_PROGRESS,
                     now -> progress.tell(
                             new Progress(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size()),
-                            Local.Source.named(now.bytesBySource())));
+                            TransferMessage.Source.named(now.bytesBySource())));
             ConsoleLog.onlyWarnings(
                     environment, PieceServerVerticle.class.getPackageName()); // Its list of files is not needed here.
             ConsoleLog.onlyWarnings(environment, TorrentVerticle.class.getPackageName());
@@ -314,7 +314,7 @@ public final class FetchCommand implements Callable<Integer> {
                 String note = !stored.isWhole() ? ", layers " + layers + " of the model, in a sparse file" : "";
                 Proof proof = stored.isWhole() && each.bySha1 ? Proof.SHA1 : Proof.TREE;
                 tellEnd(
-                        Local.Source.named(each.result.bytesBySource()),
+                        TransferMessage.Source.named(each.result.bytesBySource()),
                         path,
                         each.result.size(),
                         seconds,
@@ -326,13 +326,13 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     /** @param bySha1 whether no v2 hash has confirmed it */
-    private record Fetched(Local.FileFetched result, String name, boolean bySha1) {}
+    private record Fetched(TransferMessage.FileFetched result, String name, boolean bySha1) {}
 
-    private Fetched fetch(CommandPeer peer, Target target, Local.Part part) {
-        Local.FetchFile wish = target.name == null
-                ? Local.FetchFile.unnamed(target.hash, part, out)
-                : new Local.FetchFile(target.hash, target.name, List.of(), part, 0, out);
-        Local.FileFetched result = BlockingWait.await(peer.bus.ask(BusAddresses.FETCH, wish));
+    private Fetched fetch(CommandPeer peer, Target target, TransferMessage.Part part) {
+        TransferMessage.FetchFile wish = target.name == null
+                ? TransferMessage.FetchFile.unnamed(target.hash, part, out)
+                : new TransferMessage.FetchFile(target.hash, target.name, List.of(), part, 0, out);
+        TransferMessage.FileFetched result = BlockingWait.await(peer.bus.ask(BusAddresses.FETCH, wish));
         String name = target.name != null
                 ? target.name
                 : peer.store
@@ -344,14 +344,14 @@ public final class FetchCommand implements Callable<Integer> {
         return new Fetched(result, name, false);
     }
 
-    private Fetched fetch(CommandPeer peer, Metainfo file, Local.Part part) {
+    private Fetched fetch(CommandPeer peer, Metainfo file, TransferMessage.Part part) {
         Metainfo.Provisional provisional = file.provisional();
         Fetched fetched = fetch(peer, new Target(file.piecesRoot(), file.name()), part);
         return new Fetched(fetched.result, file.name(), provisional != null && provisional.expected() == null);
     }
 
     private List<Metainfo> open(CommandPeer peer, TorrentLink link) {
-        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link, out)));
+        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, out)));
         if (layers != null && (files.size() > 1 || files.getFirst().isProvisional())) {
             throw new MalformedException("--layers needs one file with a v2 tree, and " + link
                     + (files.size() > 1 ? " has " + files.size() + " files" : " has only SHA-1 hashes")
@@ -489,7 +489,7 @@ public final class FetchCommand implements Callable<Integer> {
         } finally {
             progress.endLine();
         }
-        var bytes = Local.Source.named(Map.of(Local.Source.HTTP, done.http(), Local.Source.LOCAL, done.local()));
+        var bytes = TransferMessage.Source.named(Map.of(TransferMessage.Source.HTTP, done.http(), TransferMessage.Source.LOCAL, done.local()));
         tellEnd(
                 bytes,
                 done.path(),
@@ -612,7 +612,7 @@ public final class FetchCommand implements Callable<Integer> {
         }
     }
 
-    static Map<String, Long> bytes(Map<Local.Source, Long> bySource) {
-        return Local.Source.named(bySource);
+    static Map<String, Long> bytes(Map<TransferMessage.Source, Long> bySource) {
+        return TransferMessage.Source.named(bySource);
     }
 }

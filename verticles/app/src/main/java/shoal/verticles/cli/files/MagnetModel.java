@@ -22,7 +22,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ProgressDisplay;
@@ -153,7 +153,7 @@ final class MagnetModel {
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));
         BlockingWait.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
-        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link)));
+        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link)));
         Metainfo first = files.getFirst();
         if (early && !first.isProvisional()) {
             Gguf header = header(peer, first);
@@ -179,7 +179,7 @@ final class MagnetModel {
                 BusAddresses.FETCH_PROGRESS,
                 now -> progress.tell(new Progress(ErrorLine.printable(now.name()), now.verifiedBytes(), now.size())));
         List<Path> paths = files.stream()
-                .map(file -> ask(peer, file, new Local.Part.Whole()).path())
+                .map(file -> ask(peer, file, new TransferMessage.Part.Whole()).path())
                 .toList();
         return new FoundModel(paths.getFirst());
     }
@@ -187,7 +187,7 @@ final class MagnetModel {
     /** @throws MalformedException if it is no model that can run here */
     private static Gguf header(CommandPeer peer, Metainfo file) throws IOException {
         try (ModelFile start =
-                ModelFile.openSparse(ask(peer, file, new Local.Part.Header()).path(), Presence.ALL)) {
+                ModelFile.openSparse(ask(peer, file, new TransferMessage.Part.Header()).path(), Presence.ALL)) {
             Architectures.config(start.header());
             boolean isPart = SplitSet.joinedName(file.name()) != null
                     || start.header().metadata().keySet().stream().anyMatch(key -> key.startsWith(ShardKeys.PREFIX));
@@ -200,8 +200,8 @@ final class MagnetModel {
         }
     }
 
-    private static Local.FileFetched ask(CommandPeer peer, Metainfo file, Local.Part part) {
+    private static TransferMessage.FileFetched ask(CommandPeer peer, Metainfo file, TransferMessage.Part part) {
         return BlockingWait.await(
-                peer.bus.ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
+                peer.bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
     }
 }

@@ -19,7 +19,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.store.StoredFile;
 
@@ -117,7 +117,7 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
             begun.complete(true);
         });
         peer.bus
-                .ask(BusAddresses.FETCH, new Local.FetchFile(file.piecesRoot(), name(), List.of()))
+                .ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), name(), List.of()))
                 .onComplete(result -> ended(result.succeeded() ? null : ErrorLine.of(result.cause())));
         begun.join(); // Until then a copy on this machine may take the sparse file's place.
         StoredFile now = stored();
@@ -134,7 +134,7 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
         }
     }
 
-    private synchronized void verified(Local.PiecesVerified news) {
+    private synchronized void verified(TransferMessage.PiecesVerified news) {
         if (!news.piecesRoot().equals(file.piecesRoot())) {
             return;
         }
@@ -172,7 +172,7 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
         for (WishList.Run run : runs.reversed()) {
             peer.bus.tell(
                     BusAddresses.FETCH_FIRST,
-                    new Local.FetchFirst(file.piecesRoot(), run.first(), run.end() - run.first()));
+                    new TransferMessage.FetchFirst(file.piecesRoot(), run.first(), run.end() - run.first()));
         }
     }
 

@@ -20,7 +20,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.client.BlockingWait;
@@ -240,7 +240,7 @@ public final class SeedCommand implements Callable<Integer> {
         });
     }
 
-    private static void tellChange(Environment environment, String what, Local.FileStored file) {
+    private static void tellChange(Environment environment, String what, TransferMessage.FileStored file) {
         environment.println(JsonMapper.shared()
                 .writeValueAsString(Map.of(what, described(file.name(), new InfoHash(file.infoHash()), file.size()))));
     }

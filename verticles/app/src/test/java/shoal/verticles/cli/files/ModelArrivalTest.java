@@ -51,7 +51,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
@@ -281,20 +281,20 @@ final class ModelArrivalTest {
             BlockingWait.await(node.deploy(new PieceFetcherVerticle(
                             Environment.ofProcess(), node.endpoint, node.store, node.bus, node.profile, List.of())
                     .alsoFrom(List.of(Links.read(seeder.link(), Path::of)))));
-            Function<Local.Part, io.vertx.core.Future<Local.FileFetched>> fetch = part -> node.bus.ask(
-                    BusAddresses.FETCH, new Local.FetchFile(metainfo.piecesRoot(), metainfo.name(), List.of(), part));
+            Function<TransferMessage.Part, io.vertx.core.Future<TransferMessage.FileFetched>> fetch = part -> node.bus.ask(
+                    BusAddresses.FETCH, new TransferMessage.FetchFile(metainfo.piecesRoot(), metainfo.name(), List.of(), part));
             var begun = new Semaphore(0);
             node.bus.listen(BusAddresses.FETCH_BEGUN, _ -> begun.release());
-            var rest = fetch.apply(new Local.Part.Rest());
+            var rest = fetch.apply(new TransferMessage.Part.Rest());
             begun.acquire();
             // The first layer has the rows that are withheld, so it cannot have come with the rest.
-            var first = new Local.FetchFile(
-                    metainfo.piecesRoot(), metainfo.name(), List.of(), new Local.Part.Layers(new LayerRange(0, 0)));
+            var first = new TransferMessage.FetchFile(
+                    metainfo.piecesRoot(), metainfo.name(), List.of(), new TransferMessage.Part.Layers(new LayerRange(0, 0)));
             node.bus.ask(BusAddresses.FETCH, first);
             begun.acquire();
             node.bus.tell(BusAddresses.FETCH_WITHDRAWN, first);
             begun.acquire(); // The rest has begun again.
-            BlockingWait.await(fetch.apply(new Local.Part.Layers(new LayerRange(1, 1))));
+            BlockingWait.await(fetch.apply(new TransferMessage.Part.Layers(new LayerRange(1, 1))));
             assertFalse(rest.isComplete());
         }
     }

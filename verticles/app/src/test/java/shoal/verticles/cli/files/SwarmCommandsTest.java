@@ -42,7 +42,8 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.cli.Main;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.disk.FileOwnership;
@@ -212,10 +213,10 @@ class SwarmCommandsTest {
                 Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
             BlockingWait.await(peer.vertx.deployVerticle(
                     new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, List.of(copy))));
-            var told = new LinkedBlockingQueue<Local.FileStored>();
+            var told = new LinkedBlockingQueue<TransferMessage.FileStored>();
             peer.bus.listen(BusAddresses.FILE_SEEDED, told::add);
             Files.delete(file);
-            Local.FileStored again = told.poll(20, TimeUnit.SECONDS);
+            TransferMessage.FileStored again = told.poll(20, TimeUnit.SECONDS);
             assertEquals("copy.gguf", again == null ? "" : again.name());
         }
     }
@@ -291,9 +292,9 @@ class SwarmCommandsTest {
             Path written = Files.write(directory.resolve("written"), other);
             Files.move(written, file, StandardCopyOption.REPLACE_EXISTING);
             Metainfo now = TorrentCommand.hash(Environment.ofProcess(), file);
-            assertEquals(new Local.Withdraw(metainfo.piecesRoot()), told.poll(20, TimeUnit.SECONDS));
+            assertEquals(new DhtMessage.Withdraw(metainfo.piecesRoot()), told.poll(20, TimeUnit.SECONDS));
             assertEquals(
-                    new Local.FileStored(now.piecesRoot(), now.infoHash().hash(), "model.gguf", other.length),
+                    new TransferMessage.FileStored(now.piecesRoot(), now.infoHash().hash(), "model.gguf", other.length),
                     told.poll(20, TimeUnit.SECONDS));
             JsonNode fetched = fetch("a", now.infoHash().toHex(), "--from", address);
             assertEquals(other.length, bytes(fetched, "peers"));
@@ -309,7 +310,7 @@ class SwarmCommandsTest {
                     "--out",
                     directory.resolve("b").toString());
             Files.delete(file);
-            assertEquals(new Local.Withdraw(now.piecesRoot()), told.poll(20, TimeUnit.SECONDS));
+            assertEquals(new DhtMessage.Withdraw(now.piecesRoot()), told.poll(20, TimeUnit.SECONDS));
         }
     }
 

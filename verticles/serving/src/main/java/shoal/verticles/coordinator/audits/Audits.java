@@ -39,7 +39,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.groups.TensorParallelTrust;
 import shoal.verticles.coordinator.groups.TensorParallelController;
@@ -362,8 +362,8 @@ public final class Audits {
         positions += count;
     }
 
-    public Local.AuditState state() {
-        return new Local.AuditState(
+    public ProofMessage.AuditState state() {
+        return new ProofMessage.AuditState(
                 profile.audit().effectivePercent(),
                 checkpoints,
                 confirmed,

@@ -27,7 +27,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -92,7 +92,7 @@ public final class BanList {
         });
         bus.listen(BusAddresses.BUSY, _ -> pulse.wake());
         endpoint.onPeer(_ -> pulse.wake());
-        convicted = verdict -> bus.tell(BusAddresses.VERDICTS, new Local.VerdictsHeard(verdict.judge(), List.of(verdict)));
+        convicted = verdict -> bus.tell(BusAddresses.VERDICTS, new ProofMessage.VerdictsHeard(verdict.judge(), List.of(verdict)));
         return look();
     }
 
@@ -144,7 +144,7 @@ public final class BanList {
         listener.barred(node, "it is barred for a false result");
     }
 
-    private void heard(Local.VerdictsHeard news) {
+    private void heard(ProofMessage.VerdictsHeard news) {
         Set<NodeId> named = new HashSet<>();
         for (Verdict verdict : news.verdicts()) {
             named.add(verdict.node());

@@ -40,7 +40,7 @@ import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ExpertPredictorMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.StageStreams;
@@ -100,7 +100,7 @@ public final class ExpertPrediction {
                         "no stage of " + model.name() + " pages experts, so a gatekeeper has nothing to do."
                                 + " It needs a mixture, and nodes with compute.expertBytes.");
             }
-            return onWorker(() -> new Local.ExpertPredictorReport(clusters == null ? describe() : train(clusters)));
+            return onWorker(() -> new ExpertPredictorMessage.ExpertPredictorReport(clusters == null ? describe() : train(clusters)));
         });
     }
 
@@ -112,7 +112,7 @@ public final class ExpertPrediction {
         paging.hear(report);
     }
 
-    private Future<Local.ExpertPredictorReport> announce(String text) {
+    private Future<ExpertPredictorMessage.ExpertPredictorReport> announce(String text) {
         Future<Reading> reading = paging.isEmpty()
                 ? Future.succeededFuture(new Reading(new PromptWords(""), List.of(), List.of()))
                 : read(() -> text);
@@ -123,7 +123,7 @@ public final class ExpertPrediction {
                     "clusters",
                     read.choices().stream().map(ExpertPrediction::describe).toList());
             told.put("experts", read.experts().size());
-            return new Local.ExpertPredictorReport(told);
+            return new ExpertPredictorMessage.ExpertPredictorReport(told);
         });
     }
 

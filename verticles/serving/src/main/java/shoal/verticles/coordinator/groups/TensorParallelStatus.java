@@ -11,8 +11,9 @@ import shoal.codec.group.Deal;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage.Standing;
 import shoal.codec.serving.Pipeline;
-import shoal.verticles.bus.Local;
-import shoal.verticles.bus.Local.GroupMember.Part;
+import shoal.verticles.bus.ProofMessage;
+import shoal.verticles.bus.StatusMessage;
+import shoal.verticles.bus.StatusMessage.GroupMember.Part;
 
 /** Joins what the members of each group have reported into one account of it. */
 public final class TensorParallelStatus {
@@ -21,7 +22,7 @@ public final class TensorParallelStatus {
     private TensorParallelStatus() {}
 
     /** In the order of the stages. A group of an earlier pipeline is left out. */
-    public static List<Local.GroupState> of(List<TensorParallelController.Formed> formed, Pipeline through) {
+    public static List<StatusMessage.GroupState> of(List<TensorParallelController.Formed> formed, Pipeline through) {
         return through.entries().stream()
                 .flatMap(stage -> formed.stream()
                         .filter(each -> each.group().leader().equals(stage.node())
@@ -30,19 +31,19 @@ public final class TensorParallelStatus {
                 .toList();
     }
 
-    public static Local.GroupState of(TensorParallelController.Formed formed) {
+    public static StatusMessage.GroupState of(TensorParallelController.Formed formed) {
         Assignment group = formed.group();
         int size = group.members().size();
         Standing leader = formed.standings().getOrDefault(group.leader(), SILENT);
         GroupFigures told = leader.figures();
         GroupFigures figures = told != null && told.shares().size() == size ? told : alone(size);
-        var members = new ArrayList<Local.GroupMember>();
+        var members = new ArrayList<StatusMessage.GroupMember>();
         for (int rank = 0; rank < size; rank++) {
             NodeId node = group.members().get(rank).id();
             Standing own = formed.standings().getOrDefault(node, SILENT);
             int share = figures.shares().get(rank);
             String trouble = rank == 0 ? "" : own.trouble().isEmpty() ? leader.troubleWith(rank) : own.trouble();
-            members.add(new Local.GroupMember(
+            members.add(new StatusMessage.GroupMember(
                     node,
                     rank == 0 ? Part.LEADING : part(trouble, share),
                     (double) share / Deal.WHOLE,
@@ -50,7 +51,7 @@ public final class TensorParallelStatus {
                     own.tokens(),
                     trouble));
         }
-        return new Local.GroupState(
+        return new StatusMessage.GroupState(
                 group.layers(),
                 members,
                 figures.tokenNanos(),
@@ -83,10 +84,10 @@ public final class TensorParallelStatus {
      *
      * @param rounds two before it and two after it; a group that is not in all of them is left out
      */
-    public static List<Local.ProvenHelp> during(List<List<TensorParallelController.Formed>> rounds, Pipeline through) {
-        var helpers = new ArrayList<Local.ProvenHelp>();
+    public static List<ProofMessage.ProvenHelp> during(List<List<TensorParallelController.Formed>> rounds, Pipeline through) {
+        var helpers = new ArrayList<ProofMessage.ProvenHelp>();
         for (TensorParallelController.Formed last : rounds.getLast()) {
-            List<Local.GroupState> states = rounds.stream()
+            List<StatusMessage.GroupState> states = rounds.stream()
                     .flatMap(round ->
                             of(
                                     round.stream()
@@ -100,22 +101,22 @@ public final class TensorParallelStatus {
                             && rank < last.group().members().size();
                     rank++) {
                 int helper = rank;
-                List<Local.GroupMember> seen = states.stream()
+                List<StatusMessage.GroupMember> seen = states.stream()
                         .map(state -> state.members().get(helper))
                         .toList();
-                helpers.add(new Local.ProvenHelp(
+                helpers.add(new ProofMessage.ProvenHelp(
                         last.group().layers(),
                         last.group().leader(),
                         seen.getLast(),
-                        rise(seen, Local.GroupMember::tokens),
-                        rise(seen, Local.GroupMember::ownTokens)));
+                        rise(seen, StatusMessage.GroupMember::tokens),
+                        rise(seen, StatusMessage.GroupMember::ownTokens)));
             }
         }
         return helpers;
     }
 
-    private static Local.ProvenHelp.Rise rise(List<Local.GroupMember> seen, ToLongFunction<Local.GroupMember> count) {
+    private static ProofMessage.ProvenHelp.Rise rise(List<StatusMessage.GroupMember> seen, ToLongFunction<StatusMessage.GroupMember> count) {
         long[] counts = seen.stream().mapToLong(count).toArray();
-        return new Local.ProvenHelp.Rise(counts[2] - counts[1], counts[3] - counts[0]);
+        return new ProofMessage.ProvenHelp.Rise(counts[2] - counts[1], counts[3] - counts[0]);
     }
 }

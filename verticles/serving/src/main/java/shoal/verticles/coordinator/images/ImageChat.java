@@ -15,7 +15,7 @@ import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.environment.Environment;
@@ -36,8 +36,8 @@ public final class ImageChat {
     private final PictureMarks marks = new PictureMarks();
     private final List<Picture> images = new ArrayList<>();
     private final Map<Picture, ImageFile> files = new HashMap<>();
-    private final List<Local.Warning> warnings = new ArrayList<>();
-    private final Local.Prompt.Chat marked;
+    private final List<JobMessage.Warning> warnings = new ArrayList<>();
+    private final JobMessage.Prompt.Chat marked;
     private final PicturePrompt prompt;
 
     /**
@@ -46,7 +46,7 @@ public final class ImageChat {
      */
     ImageChat(
             Environment environment,
-            Local.Prompt.Chat chat,
+            JobMessage.Prompt.Chat chat,
             ServedModel model,
             @Nullable ProjectorConfig projector,
             Profile profile,
@@ -65,8 +65,8 @@ public final class ImageChat {
         prompt = prompt(marked);
     }
 
-    public static boolean hasImages(Local.Prompt prompt) {
-        return prompt instanceof Local.Prompt.Chat chat
+    public static boolean hasImages(JobMessage.Prompt prompt) {
+        return prompt instanceof JobMessage.Prompt.Chat chat
                 && chat.messages().stream().anyMatch(ImageChat::hasImage);
     }
 
@@ -81,16 +81,16 @@ public final class ImageChat {
     }
 
     /** @param part of {@link #marked()} */
-    public PicturePrompt prompt(Local.Prompt.Chat part) {
+    public PicturePrompt prompt(JobMessage.Prompt.Chat part) {
         return PicturePrompt.of(model.encode(part, marks), images, model.images(), model.tokenizer());
     }
 
-    public Local.Prompt.Chat marked() {
+    public JobMessage.Prompt.Chat marked() {
         return marked;
     }
 
     /** One for each image that a note stands for. */
-    public List<Local.Warning> warnings() {
+    public List<JobMessage.Warning> warnings() {
         return warnings;
     }
 
@@ -151,7 +151,7 @@ public final class ImageChat {
             return marks.of(images.size() - 1);
         } catch (MalformedException refused) {
             if (mayBeNoted) {
-                warnings.add(Local.Warning.unreadable("a note stands for a picture: " + refused.getMessage()));
+                warnings.add(JobMessage.Warning.unreadable("a note stands for a picture: " + refused.getMessage()));
                 return "[A picture is left out: " + refused.getMessage() + ".]";
             }
             throw refusal(images.size(), refused);

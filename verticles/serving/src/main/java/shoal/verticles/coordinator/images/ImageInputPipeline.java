@@ -19,7 +19,7 @@ import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
@@ -88,7 +88,7 @@ public final class ImageInputPipeline {
     }
 
     /** Tokenizes a conversation that {@link ImageChat#hasPictures}. A projector that was seeded after the start is found now. */
-    public Future<ImageChat> read(ServedModel model, Local.Prompt chat, String user) {
+    public Future<ImageChat> read(ServedModel model, JobMessage.Prompt chat, String user) {
         return (model.images().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
             ProjectorFinder.Found projector = finder.found();
             return reading.run(
@@ -96,7 +96,7 @@ public final class ImageInputPipeline {
                     () -> readers.executeBlocking(
                             () -> new ImageChat(
                                     environment,
-                                    (Local.Prompt.Chat) chat,
+                                    (JobMessage.Prompt.Chat) chat,
                                     model,
                                     projector == null ? null : projector.config(),
                                     profile,

@@ -21,7 +21,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFileSelector;
@@ -142,8 +142,8 @@ public final class ProjectorFinder {
     }
 
     private Future<Found> read(ServedModel model, Frame.FileEntry file) {
-        var wish = new Local.FetchFile(
-                file.piecesRoot(), file.name(), List.of(), new Local.Part.Header(), file.size(), null);
+        var wish = new TransferMessage.FetchFile(
+                file.piecesRoot(), file.name(), List.of(), new TransferMessage.Part.Header(), file.size(), null);
         return bus.ask(BusAddresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     try (ModelFile start = ModelFile.openSparse(fetched.path(), Presence.ALL)) {

@@ -21,7 +21,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 
 /** Keeps the smallest {@link Siblings sibling} among the swarm's models open as the draft model, while there is room for it. One event loop. */
@@ -84,7 +84,7 @@ public final class DraftModelFinder {
     }
 
     private Future<?> examine(Frame.FileEntry file) {
-        return fetch(file, new Local.Part.Header())
+        return fetch(file, new TransferMessage.Part.Header())
                 .compose(path -> vertx.executeBlocking(
                         () -> {
                             try (ModelFile sparse = ModelFile.openSparse(path, Presence.ALL)) {
@@ -99,7 +99,7 @@ public final class DraftModelFinder {
 
     /** It runs on the processor, since a device's memory is the large model's. */
     private Future<?> open(Frame.FileEntry file) {
-        return fetch(file, new Local.Part.Whole())
+        return fetch(file, new TransferMessage.Part.Whole())
                 .compose(path -> vertx.executeBlocking(
                         () -> DraftModel.open(path, compute, KernelSettings.CPU, model.tokenizer()), false))
                 .onSuccess(opened -> {
@@ -109,10 +109,10 @@ public final class DraftModelFinder {
                 });
     }
 
-    private Future<Path> fetch(Frame.FileEntry file, Local.Part part) {
+    private Future<Path> fetch(Frame.FileEntry file, TransferMessage.Part part) {
         return bus.ask(
                         BusAddresses.FETCH,
-                        new Local.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
+                        new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
                                 .as(Urgency.SPEEDUP))
                 .map(fetched -> fetched.path());
     }

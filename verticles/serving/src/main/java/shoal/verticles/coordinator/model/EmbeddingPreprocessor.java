@@ -13,7 +13,7 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.TextBatchHead;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 /** What a coordinator needs of an embedding model or a reranker to turn a request into tokens. */
 public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
@@ -43,7 +43,7 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
      *
      * @throws CommandException if an input has no tokens or unknown ones, or all together have too many
      */
-    public List<int[]> tokens(Local.Embed request, ServedModel model, int limit) {
+    public List<int[]> tokens(JobMessage.Embed request, ServedModel model, int limit) {
         boolean truncate = Objects.requireNonNullElse(request.truncate(), pooling.truncateAt() > 0);
         int cutAt = truncate ? Math.min(limit, request.maxTokens()) : Integer.MAX_VALUE;
         Function<String, int[]> ofText = request.query() == null
@@ -51,8 +51,8 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
                 : encoder.pairs(request.query(), cutAt);
         List<int[]> texts = new ArrayList<>();
         long total = 0;
-        for (Local.Prompt input : request.inputs()) {
-            int[] tokens = input instanceof Local.Prompt.Text(String text)
+        for (JobMessage.Prompt input : request.inputs()) {
+            int[] tokens = input instanceof JobMessage.Prompt.Text(String text)
                     ? ofText.apply(text)
                     : encoder.truncate(
                             model.encode(input, false, false).stream()

@@ -23,7 +23,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.AuxiliaryFileFetch;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.hub.ModelCatalogue;
@@ -107,7 +107,7 @@ public final class ModelFinder {
     }
 
     private Future<List<Metainfo>> open(TorrentLink link) {
-        return bus.ask(BusAddresses.OPEN_TORRENT, new Local.OpenTorrent(link));
+        return bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link));
     }
 
     /** Nodes can fetch parts of one file with a v2 tree. Any other model has to be whole at a bootstrap first. */
@@ -160,11 +160,11 @@ public final class ModelFinder {
     /** Of an unsplit model the header is enough. */
     private Future<ServedModel> fetch(Frame.FileEntry file) {
         boolean isCut = !ModelFileSelector.isVocabulary(file.name());
-        var wish = new Local.FetchFile(
+        var wish = new TransferMessage.FetchFile(
                 trusted(file),
                 file.name(),
                 List.of(),
-                isCut ? new Local.Part.Header() : new Local.Part.Whole(),
+                isCut ? new TransferMessage.Part.Header() : new TransferMessage.Part.Whole(),
                 file.size(),
                 null);
         int stages = profile.coordinator().nodes();

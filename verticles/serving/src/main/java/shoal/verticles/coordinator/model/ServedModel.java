@@ -47,7 +47,7 @@ import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 /**
  * The model that a coordinator serves, as its vocabulary file tells, or the header of one that is not split.
@@ -367,26 +367,26 @@ public record ServedModel(
                 .toList();
     }
 
-    public Local.Tokenized tokenized(List<Integer> ids) {
-        return new Local.Tokenized(ids, id -> tokenizer.bytes(id, true));
+    public JobMessage.Tokenized tokenized(List<Integer> ids) {
+        return new JobMessage.Tokenized(ids, id -> tokenizer.bytes(id, true));
     }
 
     /** @throws CommandException if a token id is unknown, or a conversation meets no template or one that refuses it */
-    public List<Integer> encode(Local.Prompt prompt, boolean addSpecial, boolean parseSpecial) {
+    public List<Integer> encode(JobMessage.Prompt prompt, boolean addSpecial, boolean parseSpecial) {
         return switch (prompt) {
-            case Local.Prompt.Text(String text) ->
+            case JobMessage.Prompt.Text(String text) ->
                 Arrays.stream(tokenizer.encode(text, addSpecial, parseSpecial))
                         .boxed()
                         .toList();
-            case Local.Prompt.Chat conversation -> encode(conversation, null);
-            case Local.Prompt.Gap gap -> encode(gap, Integer.MAX_VALUE);
-            case Local.Prompt.Tokens(List<Integer> ids) -> known(ids);
-            case Local.Prompt.Journalled(Frame.JournalBegun begun) -> known(begun.prompt());
+            case JobMessage.Prompt.Chat conversation -> encode(conversation, null);
+            case JobMessage.Prompt.Gap gap -> encode(gap, Integer.MAX_VALUE);
+            case JobMessage.Prompt.Tokens(List<Integer> ids) -> known(ids);
+            case JobMessage.Prompt.Journalled(Frame.JournalBegun begun) -> known(begun.prompt());
         };
     }
 
     /** @param room as for {@link FillInTheMiddle#prompt} */
-    public List<Integer> encode(Local.Prompt.Gap gap, int room) {
+    public List<Integer> encode(JobMessage.Prompt.Gap gap, int room) {
         if (gaps == null) {
             throw new CommandException("the model " + name() + " has no tokens for fill-in-the-middle, which suffix and"
                     + " /infill need; take a model for code, such as Qwen2.5-Coder");
@@ -415,7 +415,7 @@ public record ServedModel(
     }
 
     /** @param marks those that stand for images in the messages */
-    public List<Integer> encode(Local.Prompt.Chat prompt, @Nullable PictureMarks marks) {
+    public List<Integer> encode(JobMessage.Prompt.Chat prompt, @Nullable PictureMarks marks) {
         if (chat == null) {
             throw new CommandException(
                     "the model " + name()
@@ -429,7 +429,7 @@ public record ServedModel(
     }
 
     /** A prompt's token ids. @throws CommandException also if there are none, or the sampling does not fit the model */
-    public List<Integer> runnable(Local.Prompt prompt, Sampling sampling) {
+    public List<Integer> runnable(JobMessage.Prompt prompt, Sampling sampling) {
         if (embedder != null) {
             throw new CommandException(name() + ": " + embedder.pooling().cannotGenerate());
         }
@@ -443,7 +443,7 @@ public record ServedModel(
 
     /** A text's token ids. @throws CommandException also if the context has no room for all of maxTokens after them */
     public List<Integer> tokens(String prompt, int maxTokens, Sampling sampling, int context) {
-        List<Integer> tokens = runnable(new Local.Prompt.Text(prompt), sampling);
+        List<Integer> tokens = runnable(new JobMessage.Prompt.Text(prompt), sampling);
         if ((long) tokens.size() + maxTokens > context) {
             throw new CommandException("the prompt's " + tokens.size() + " tokens and " + maxTokens + " new ones are "
                     + ((long) tokens.size() + maxTokens) + ", but the context length is " + context

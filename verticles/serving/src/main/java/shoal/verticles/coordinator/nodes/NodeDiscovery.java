@@ -29,7 +29,8 @@ import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.CoordinatorDiscovery;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.RequiredNodeFeatures;
@@ -103,7 +104,7 @@ public final class NodeDiscovery {
 
     /** Asks the DHT for the cluster's nodes, and the new ones for their capabilities. */
     private Future<Void> look() {
-        var key = new Local.FindProviders(DhtKeys.cluster(profile.cluster().name()));
+        var key = new DhtMessage.FindProviders(DhtKeys.cluster(profile.cluster().name()));
         return bus.ask(BusAddresses.FIND_PROVIDERS, key)
                 .compose(providers -> {
                     others.retainAll(providers.records().stream()
@@ -156,7 +157,7 @@ public final class NodeDiscovery {
                         watch.over(answer.result().contact());
                         bus.tell(
                                 BusAddresses.MILESTONE,
-                                new Local.Reached(StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
+                                new LifecycleMessage.Reached(StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
                         LOG.info(
                                 "{}: {}{}",
                                 how,

@@ -20,7 +20,7 @@ import shoal.codec.pipeline.Standing;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFinder;
@@ -90,7 +90,7 @@ public final class ShardLoadClient {
                 model.overlays());
         bus.tell(
                 BusAddresses.MILESTONE,
-                new Local.Reached(
+                new LifecycleMessage.Reached(
                         StartupMilestone.LOAD_SENT, "sent LOAD_SHARD { shard_id: " + shard + " } to " + node.toShortHex()));
         var coming = new Standing.Spare(node, shard);
         firstLayers.put(coming, usable);

@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 /**
  * The places where a conversation's beginning can be cut off: before a message of the user, and after the user's last one before each
@@ -71,7 +71,7 @@ final class ChatTruncationPoints {
     }
 
     /** @param chat has these messages, or others in their places */
-    Local.Prompt.Chat from(int cut, Local.Prompt.Chat chat) {
+    JobMessage.Prompt.Chat from(int cut, JobMessage.Prompt.Chat chat) {
         return chat.with(IntStream.range(0, messages.size())
                 .filter(at -> at >= cut || at == question || is(at, "system") || is(at, "developer"))
                 .mapToObj(chat.messages()::get)

@@ -22,7 +22,7 @@ import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TokenLogprob;
 import shoal.verticles.bus.ResponseTiming;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 
@@ -35,7 +35,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     private final Set<Integer> endTokens;
     private final boolean logprobs;
     private final ResponseTiming clock;
-    private final Consumer<Local.GenerationNews> client;
+    private final Consumer<JobMessage.GenerationNews> client;
     private final Promise<Pipeline> accepted = Promise.promise();
     private int tokens;
     private int cachedTokens;
@@ -53,7 +53,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
             Set<Integer> endTokens,
             boolean logprobs,
             ResponseTiming clock,
-            Consumer<Local.GenerationNews> client) {
+            Consumer<JobMessage.GenerationNews> client) {
         this.driver = driver;
         this.audits = audits;
         this.decoder = decoder;
@@ -89,7 +89,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     boolean tell(ChosenToken token, Provenance provenance) {
         clock.token();
         tokens++;
-        client.accept(new Local.GenerationNews.Piece(
+        client.accept(new JobMessage.GenerationNews.Piece(
                 decoder.next(token.id()),
                 logprobs ? logprobs(token.id(), token.logProbability(), token.top()) : List.of(),
                 token,
@@ -108,11 +108,11 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     public void accept(RequestEvent event) {
         switch (event) {
             case RequestEvent.Accepted(Pipeline through) -> accepted.complete(through);
-            case RequestEvent.Started() -> client.accept(Local.GenerationNews.Prefilling.BEGUN);
+            case RequestEvent.Started() -> client.accept(JobMessage.GenerationNews.Prefilling.BEGUN);
             case RequestEvent.PromptRead prefilled -> {
                 cachedTokens = prefilled.cached();
                 if (!prefilled.scores().isEmpty()) {
-                    client.accept(new Local.GenerationNews.PromptScored(prefilled.scores().stream()
+                    client.accept(new JobMessage.GenerationNews.PromptScored(prefilled.scores().stream()
                             .map(score -> logprobs(score.token(), score.logProbability(), score.top()))
                             .toList()));
                 }
@@ -132,14 +132,14 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 } else {
                     audits.sign(receipt)
                             .map(json -> ended(end, rest, json))
-                            .otherwise(failure -> new Local.GenerationNews.Broken(
+                            .otherwise(failure -> new JobMessage.GenerationNews.Broken(
                                     ErrorCode.INTERNAL, "the receipt could not be made: " + failure.getMessage()))
                             .onSuccess(client::accept);
                 }
             }
             case RequestEvent.Failed(ErrorCode code, String message) -> {
                 if (!accepted.tryFail(new CommandException(code, message))) {
-                    client.accept(new Local.GenerationNews.Broken(code, message));
+                    client.accept(new JobMessage.GenerationNews.Broken(code, message));
                 }
             }
             default -> {}
@@ -147,15 +147,15 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     }
 
     /** The token itself, then the likeliest ones. */
-    private List<Local.Logprob> logprobs(int token, float logProbability, List<TokenLogprob> top) {
+    private List<JobMessage.Logprob> logprobs(int token, float logProbability, List<TokenLogprob> top) {
         Tokenizer tokenizer = driver.knownModel().tokenizer();
         return Stream.concat(Stream.of(new TokenLogprob(token, logProbability)), top.stream())
-                .map(each -> new Local.Logprob(each.token(), tokenizer.bytes(each.token(), true), each.logprob()))
+                .map(each -> new JobMessage.Logprob(each.token(), tokenizer.bytes(each.token(), true), each.logprob()))
                 .toList();
     }
 
-    private Local.GenerationNews ended(RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
-        return new Local.GenerationNews.Ended(
+    private JobMessage.GenerationNews ended(RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
+        return new JobMessage.GenerationNews.Ended(
                 rest,
                 hasEnough || decoder.stopText() != null ? Frame.StopReason.STOP : end.reason(),
                 decoder.stopText(),
@@ -165,7 +165,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 clock.totalMicros(),
                 end.through().hops().stream()
                         .map(hop ->
-                                new Local.StageRun(hop.node().id(), hop.shard().layers(), hop.kernels()))
+                                new JobMessage.StageRun(hop.node().id(), hop.shard().layers(), hop.kernels()))
                         .toList(),
                 end.recoveries(),
                 end.provenance().exact(),

@@ -32,7 +32,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.model.ServedModel;
@@ -79,7 +80,7 @@ public record PlainPromptHandler(
     }
 
     private OutputProcessor respond(
-            List<String> stop, boolean logprobs, ResponseTiming clock, Consumer<Local.GenerationNews> client) {
+            List<String> stop, boolean logprobs, ResponseTiming clock, Consumer<JobMessage.GenerationNews> client) {
         return new OutputProcessor(
                 driver,
                 audits,
@@ -106,19 +107,19 @@ public record PlainPromptHandler(
                     var text = new StringBuilder();
                     OutputProcessor response = respond(List.of(), false, new ResponseTiming(System.nanoTime()), news -> {
                         switch (news) {
-                            case Local.GenerationNews.Piece piece -> {
+                            case JobMessage.GenerationNews.Piece piece -> {
                                 tokens.add(piece.token().id());
                                 text.append(text(piece.events()));
                             }
-                            case Local.GenerationNews.Ended end ->
+                            case JobMessage.GenerationNews.Ended end ->
                                 whole.complete(new Result.Generated(
                                         prompt,
                                         tokens,
                                         text + text(end.events()),
                                         end.reason().name().toLowerCase(Locale.ROOT)));
-                            case Local.GenerationNews.Broken(ErrorCode code, String message) ->
+                            case JobMessage.GenerationNews.Broken(ErrorCode code, String message) ->
                                 whole.tryFail(new CommandException(code, message));
-                            case Local.GenerationNews.PromptScored _, Local.GenerationNews.Prefilling _ -> {}
+                            case JobMessage.GenerationNews.PromptScored _, JobMessage.GenerationNews.Prefilling _ -> {}
                         }
                     });
                     engine.submit(
@@ -164,7 +165,7 @@ public record PlainPromptHandler(
                     case Frame.AskPlan(int sequences) ->
                         bus.ask(
                                         BusAddresses.PLAN,
-                                        new Local.AskPlan(sequences == Frame.AskPlan.AS_CONFIGURED ? null : sequences))
+                                        new StatusMessage.AskPlan(sequences == Frame.AskPlan.AS_CONFIGURED ? null : sequences))
                                 .map(told -> new Frame.Plan(JsonMapper.shared().writeValueAsString(told.report())))
                                 .onSuccess(this::reply)
                                 .onFailure(failure -> refuse(ErrorCode.NOT_READY, failure));
@@ -218,9 +219,9 @@ public record PlainPromptHandler(
                     });
         }
 
-        private void tell(Local.GenerationNews news) {
+        private void tell(JobMessage.GenerationNews news) {
             switch (news) {
-                case Local.GenerationNews.Piece piece -> {
+                case JobMessage.GenerationNews.Piece piece -> {
                     ChosenToken token = piece.token();
                     var now = new Frame.TokenContext(piece.provenance(), token.state());
                     if (progress != null && !now.equals(context)) {
@@ -237,7 +238,7 @@ public record PlainPromptHandler(
                     stream.send(new Frame.GeneratedToken(
                             token.id(), text(piece.events()), token.logProbability(), token.top(), bytes));
                 }
-                case Local.GenerationNews.Ended end -> {
+                case JobMessage.GenerationNews.Ended end -> {
                     if (end.receipt() instanceof String receipt) {
                         stream.send(new Frame.Receipt(receipt));
                     }
@@ -248,8 +249,8 @@ public record PlainPromptHandler(
                             end.totalMicros(),
                             end.exact() || !stream.peer().protocol().allowsLaterFields()));
                 }
-                case Local.GenerationNews.Broken(ErrorCode code, String message) -> stream.refuse(code, message);
-                case Local.GenerationNews.PromptScored _, Local.GenerationNews.Prefilling _ -> {}
+                case JobMessage.GenerationNews.Broken(ErrorCode code, String message) -> stream.refuse(code, message);
+                case JobMessage.GenerationNews.PromptScored _, JobMessage.GenerationNews.Prefilling _ -> {}
             }
         }
     }

@@ -17,7 +17,7 @@ import shoal.codec.serving.RequestFeature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.ServedModel;
 import tools.jackson.databind.json.JsonMapper;
@@ -36,26 +36,26 @@ record PreparedRequest(
     private static final String ANY_TEXT = "root ::= .* # no grammar";
 
     /** Blocks. @throws CommandException if the request cannot be run */
-    static PreparedRequest of(ServedModel model, Local.StartGeneration job, @Nullable ImageChat pictures) {
-        if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)) {
+    static PreparedRequest of(ServedModel model, JobMessage.StartGeneration job, @Nullable ImageChat pictures) {
+        if (job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)) {
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);
         }
         Sampling sampling =
                 model.withBans(job.chosen().over(model.recommended()).applyTo(job.sampling()));
-        Local.Resumed resumed = job.resumed();
+        JobMessage.Resumed resumed = job.resumed();
         // Images are found by their places in the prompt, so one that has any is tokenized anew.
-        Local.Prompt tokens = pictures != null
-                ? new Local.Prompt.Tokens(pictures.prompt().tokens())
-                : resumed != null ? new Local.Prompt.Tokens(resumed.prompt()) : job.prompt();
+        JobMessage.Prompt tokens = pictures != null
+                ? new JobMessage.Prompt.Tokens(pictures.prompt().tokens())
+                : resumed != null ? new JobMessage.Prompt.Tokens(resumed.prompt()) : job.prompt();
         return of(model, job.prompt(), model.runnable(tokens, sampling), sampling, job.stop())
                 .endingAt(job.endTokens(), model);
     }
 
     private static PreparedRequest of(
-            ServedModel model, Local.Prompt asked, List<Integer> prompt, Sampling sampling, List<String> stop) {
+            ServedModel model, JobMessage.Prompt asked, List<Integer> prompt, Sampling sampling, List<String> stop) {
         ChatFormat format = model.chat();
-        if (format == null || !(asked instanceof Local.Prompt.Chat chat)) {
+        if (format == null || !(asked instanceof JobMessage.Prompt.Chat chat)) {
             return new PreparedRequest(
                     prompt, sampling, Continuation.NONE, ToolSignatures.NONE, model.plainDecoder(prompt, stop));
         }
@@ -83,7 +83,7 @@ record PreparedRequest(
     }
 
     /** Bars the model's end tokens if the client wants that, as llama.cpp does. @throws CommandException if it cannot be done */
-    private PreparedRequest endingAt(Local.EndTokens wanted, ServedModel model) {
+    private PreparedRequest endingAt(JobMessage.EndTokens wanted, ServedModel model) {
         if (!wanted.ignoresOwn()) {
             return this;
         }
@@ -137,21 +137,21 @@ record PreparedRequest(
     }
 
     /** Whether this is the very prompt that another coordinator has accepted. */
-    boolean isResumed(Local.StartGeneration job) {
-        return job.resumed() instanceof Local.Resumed resumed
+    boolean isResumed(JobMessage.StartGeneration job) {
+        return job.resumed() instanceof JobMessage.Resumed resumed
                 && resumed.prompt().equals(prompt);
     }
 
     /** How far the client is. */
-    Progress progress(Local.StartGeneration job) {
-        Progress had = job.resumed() instanceof Local.Resumed resumed ? resumed.progress() : Progress.NONE;
+    Progress progress(JobMessage.StartGeneration job) {
+        Progress had = job.resumed() instanceof JobMessage.Resumed resumed ? resumed.progress() : Progress.NONE;
         return had.tokens().isEmpty() || isResumed(job)
                 ? had
                 : new Progress(had.tokens(), had.provenance().inexact(), had.recoveries());
     }
 
-    Request request(long id, Local.StartGeneration job, int maxTokens, List<PictureSpan> images, Progress progress) {
-        Local.Client client = job.client();
+    Request request(long id, JobMessage.StartGeneration job, int maxTokens, List<PictureSpan> images, Progress progress) {
+        JobMessage.Client client = job.client();
         var features = EnumSet.of(RequestFeature.DRAFTS);
         if (job.scorePrompt()) {
             features.add(RequestFeature.PROMPT_SCORES);
@@ -188,10 +188,10 @@ record PreparedRequest(
                 List.of());
     }
 
-    GenerationTrace.Origin origin(Local.StartGeneration job) {
-        boolean isChat = job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
+    GenerationTrace.Origin origin(JobMessage.StartGeneration job) {
+        boolean isChat = job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)
                 ? isChat(begun)
-                : job.prompt() instanceof Local.Prompt.Chat;
+                : job.prompt() instanceof JobMessage.Prompt.Chat;
         return new GenerationTrace.Origin(
                 job.client().trace(), isChat, job.client().answer());
     }

@@ -31,7 +31,8 @@ import shoal.codec.wire.Progress;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.images.ImageChat;
@@ -96,14 +97,14 @@ public final class RequestPreprocessor {
 
     public void start() {
         bus.answerLocally(BusAddresses.START_GENERATION, job -> {
-            bus.tell(BusAddresses.BUSY, new Local.Busy());
+            bus.tell(BusAddresses.BUSY, new LifecycleMessage.Busy());
             return admit(withPreset(job, preset), List.of(), new ResponseTiming(System.nanoTime()));
         });
         bus.answerLocally(BusAddresses.EMBED, this::embed);
         bus.answerLocally(BusAddresses.TOKENIZE, this::tokenize);
         bus.answerLocally(BusAddresses.JOURNAL, wish -> {
             Journal.Answer answer = inJournal(wish.answer(), wish.user());
-            return Future.succeededFuture(new Local.InJournal(answer == null ? null : answer.begun()));
+            return Future.succeededFuture(new JobMessage.InJournal(answer == null ? null : answer.begun()));
         });
         bus.listen(BusAddresses.FINISH_GENERATION, wish -> {
             if (running.get(wish.id()) instanceof Running(long _, OutputProcessor response) && response != null) {
@@ -122,8 +123,8 @@ public final class RequestPreprocessor {
     }
 
     /** Gives a job what it leaves to the model's preset. The journal has the result, so a successor applies nothing twice. */
-    static Local.StartGeneration withPreset(Local.StartGeneration job, ModelPreset preset) {
-        return job.prompt() instanceof Local.Prompt.Journalled
+    static JobMessage.StartGeneration withPreset(JobMessage.StartGeneration job, ModelPreset preset) {
+        return job.prompt() instanceof JobMessage.Prompt.Journalled
                 ? job
                 : job.asking(
                         withPreset(job.prompt(), preset),
@@ -132,13 +133,13 @@ public final class RequestPreprocessor {
                         job.truncation());
     }
 
-    private static Local.Prompt withPreset(Local.Prompt prompt, ModelPreset preset) {
-        return prompt instanceof Local.Prompt.Chat chat ? chat.with(preset.complete(chat.messages())) : prompt;
+    private static JobMessage.Prompt withPreset(JobMessage.Prompt prompt, ModelPreset preset) {
+        return prompt instanceof JobMessage.Prompt.Chat chat ? chat.with(preset.complete(chat.messages())) : prompt;
     }
 
-    private Future<Local.Tokenized> tokenize(Local.Tokenize wish) {
+    private Future<JobMessage.Tokenized> tokenize(JobMessage.Tokenize wish) {
         ServedModel model = driver.serving();
-        Local.Prompt prompt = withPreset(wish.prompt(), preset);
+        JobMessage.Prompt prompt = withPreset(wish.prompt(), preset);
         return ImageChat.hasImages(prompt)
                 ? pictures.read(model, prompt, wish.user())
                         .map(chat -> model.tokenized(chat.prompt().tokens()))
@@ -147,23 +148,23 @@ public final class RequestPreprocessor {
                         () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
     }
 
-    private Future<Local.Admission> admit(Local.StartGeneration job, List<Local.Warning> warnings, ResponseTiming clock) {
+    private Future<JobMessage.Admission> admit(JobMessage.StartGeneration job, List<JobMessage.Warning> warnings, ResponseTiming clock) {
         ServedModel model = driver.serving();
         return ImageChat.hasImages(job.prompt())
                 ? pictures.read(model, job.prompt(), job.user()).compose(chat -> admit(job, warnings, clock, chat))
                 : admit(job, warnings, clock, null);
     }
 
-    private Future<Local.Admission> admit(
-            Local.StartGeneration job, List<Local.Warning> warnings, ResponseTiming clock, @Nullable ImageChat chat) {
+    private Future<JobMessage.Admission> admit(
+            JobMessage.StartGeneration job, List<JobMessage.Warning> warnings, ResponseTiming clock, @Nullable ImageChat chat) {
         ServedModel model = driver.knownModel();
         // An answer that began with more memory goes on as far as the stages hold it, and then waits for others.
-        int context = job.resumed() != null || job.prompt() instanceof Local.Prompt.Journalled
+        int context = job.resumed() != null || job.prompt() instanceof JobMessage.Prompt.Journalled
                 ? model.contextLength(profile.compute().contextLength())
                 : driver.contextLength(profile);
         return onWorker(job.user(), () -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
             List<Integer> prompt = prepared.prompt();
-            Local.Truncation truncation = job.truncation();
+            JobMessage.Truncation truncation = job.truncation();
             if (truncation != null
                     && !prepared.isResumed(job)
                     && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
@@ -179,12 +180,12 @@ public final class RequestPreprocessor {
                         model.name(),
                         prompt.size(),
                         context);
-                return Future.succeededFuture(new Local.PromptTooLong(prompt.size(), context));
+                return Future.succeededFuture(new JobMessage.PromptTooLong(prompt.size(), context));
             }
-            var accepted = new Local.GenerationAccepted(
+            var accepted = new JobMessage.GenerationAccepted(
                     preset.names().isEmpty() ? model.name() : preset.names().getFirst(),
                     model.tokenized(prompt),
-                    Stream.of(warnings, chat == null ? List.<Local.Warning>of() : chat.warnings(), shortContext())
+                    Stream.of(warnings, chat == null ? List.<JobMessage.Warning>of() : chat.warnings(), shortContext())
                             .flatMap(List::stream)
                             .toList());
             int maxTokens = Math.min(
@@ -197,18 +198,18 @@ public final class RequestPreprocessor {
         return tokenizing.run(user, () -> vertx.executeBlocking(work));
     }
 
-    private List<Local.Warning> shortContext() {
+    private List<JobMessage.Warning> shortContext() {
         String note = driver.shortContext(profile);
-        return note.isEmpty() ? List.of() : List.of(new Local.Warning("short_context", note));
+        return note.isEmpty() ? List.of() : List.of(new JobMessage.Warning("short_context", note));
     }
 
-    private Future<Local.Admission> submit(
-            Local.StartGeneration job,
+    private Future<JobMessage.Admission> submit(
+            JobMessage.StartGeneration job,
             PreparedRequest prepared,
             int maxTokens,
             @Nullable ImageChat chat,
             ResponseTiming clock,
-            Local.Admission accepted) {
+            JobMessage.Admission accepted) {
         var response = new OutputProcessor(
                 driver,
                 audits,
@@ -220,12 +221,12 @@ public final class RequestPreprocessor {
         Progress progress = prepared.progress(job);
         driver.knownModel().check(progress, maxTokens);
         response.skip(progress);
-        if (job.prompt() instanceof Local.Prompt.Journalled(Frame.JournalBegun begun)
+        if (job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)
                 && progress.tokens().isEmpty()) {
             Journal.Answer answer = inJournal(begun.id(), job.user());
             if (answer == null) {
                 return Future.succeededFuture(
-                        new Local.GenerationNews.Broken(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
+                        new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
             }
             progress = Objects.requireNonNull(driver.state()).progressOf(answer, response::tell);
             if (answer.ended() instanceof Frame.JournalEnded end) {
@@ -241,7 +242,7 @@ public final class RequestPreprocessor {
         List<PictureSpan> images = chat == null ? List.of() : chat.prompt().spans();
         ImageInputPipeline.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat, job.user());
         if (held == null && !images.isEmpty()) {
-            return Future.succeededFuture(new Local.GenerationNews.Broken(
+            return Future.succeededFuture(new JobMessage.GenerationNews.Broken(
                     ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));
         }
         long id = response.request();
@@ -264,9 +265,9 @@ public final class RequestPreprocessor {
                         }
                     }
                 });
-        Future<Local.Admission> admission = response.accepted()
+        Future<JobMessage.Admission> admission = response.accepted()
                 .map(accepted)
-                .otherwise(failure -> new Local.GenerationNews.Broken(
+                .otherwise(failure -> new JobMessage.GenerationNews.Broken(
                         CommandException.codeOf(failure), String.valueOf(failure.getMessage())));
         if (held == null) {
             return admission;
@@ -286,18 +287,18 @@ public final class RequestPreprocessor {
             for (PromptProgress prompt : leading.prompts()) {
                 if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
                         && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
-                    bus.tell(BusAddresses.generation(job), new Local.GenerationNews.Prefilling(prompt));
+                    bus.tell(BusAddresses.generation(job), new JobMessage.GenerationNews.Prefilling(prompt));
                 }
             }
         }
     }
 
-    private void logMiss(Local.StartGeneration job, List<Integer> prompt) {
+    private void logMiss(JobMessage.StartGeneration job, List<Integer> prompt) {
         if (driver.engine() instanceof Engine leading
                 && leading.divergence(job.user(), prompt) instanceof Scheduler.Divergence miss) {
             ServedModel model = driver.knownModel();
             vertx.executeBlocking(
-                            () -> job.prompt() instanceof Local.Prompt.Chat chat
+                            () -> job.prompt() instanceof JobMessage.Prompt.Chat chat
                                     ? ", in or before message "
                                             + (1
                                                     + new ChatTruncationPoints(chat.messages())
@@ -321,10 +322,10 @@ public final class RequestPreprocessor {
         return answer != null && Users.mayRead(user, answer.begun().user()) ? answer : null;
     }
 
-    private Future<Local.EmbedOutcome> embed(Local.Embed job) {
+    private Future<JobMessage.EmbedOutcome> embed(JobMessage.Embed job) {
         ServedModel model = driver.serving();
         if (!waitingReason.get().isEmpty()) {
-            return Future.succeededFuture(new Local.GenerationNews.Broken(ErrorCode.LOST, waitingReason.get()));
+            return Future.succeededFuture(new JobMessage.GenerationNews.Broken(ErrorCode.LOST, waitingReason.get()));
         }
         EmbeddingPreprocessor embedder = Objects.requireNonNull(model.embedder(), "the model does not embed");
         int width = embedder.pooling().width();
@@ -337,22 +338,22 @@ public final class RequestPreprocessor {
         running.put(job.id(), new Running(id, null));
         return onWorker(job.user(), () -> embedder.tokens(job, model, limit))
                 .compose(texts -> {
-                    Promise<Local.EmbedOutcome> outcome = Promise.promise();
+                    Promise<JobMessage.EmbedOutcome> outcome = Promise.promise();
                     if (texts.getLast().length > limit) {
-                        outcome.complete(new Local.PromptTooLong(texts.getLast().length, limit));
+                        outcome.complete(new JobMessage.PromptTooLong(texts.getLast().length, limit));
                     } else if (!running.containsKey(job.id())) {
                         outcome.complete(
-                                new Local.GenerationNews.Broken(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
+                                new JobMessage.GenerationNews.Broken(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
                     } else {
                         engine.submit(Request.embedding(id, job.user(), texts), null, event -> {
                             if (event instanceof RequestEvent.Embedded(List<float[]> vectors)) {
-                                outcome.complete(new Local.Embedded(
+                                outcome.complete(new JobMessage.Embedded(
                                         vectors,
                                         texts.stream()
                                                 .mapToInt(text -> text.length)
                                                 .sum()));
                             } else if (event instanceof RequestEvent.Failed(ErrorCode code, String message)) {
-                                outcome.tryComplete(new Local.GenerationNews.Broken(code, message));
+                                outcome.tryComplete(new JobMessage.GenerationNews.Broken(code, message));
                             }
                         });
                     }

@@ -6,12 +6,12 @@ import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.CommandException;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.ServedModel;
 
 /** What is left of a prompt that was too long, and the words that tell its client so. */
-record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
+record TruncatedPrompt(JobMessage.Prompt prompt, JobMessage.Warning warning) {
     /** A truncated prompt leaves this part of the context to an answer that may be as long. */
     private static final int ANSWER_PART = 4;
 
@@ -27,8 +27,8 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
      * @throws CommandException if the prompt cannot be brought down to a count that the client has named
      */
     static TruncatedPrompt of(
-            Local.StartGeneration request,
-            Local.Truncation wanted,
+            JobMessage.StartGeneration request,
+            JobMessage.Truncation wanted,
             List<Integer> tokens,
             @Nullable ImageChat images,
             ServedModel model,
@@ -36,14 +36,14 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
         int answer = Math.clamp(context / ANSWER_PART, 1, request.maxTokens() == 0 ? context : request.maxTokens());
         int limit = wanted.maxTokens() < context ? wanted.maxTokens() : context - answer;
         return switch (request.prompt()) {
-            case Local.Prompt.Text _, Local.Prompt.Tokens _, Local.Prompt.Journalled _ ->
+            case JobMessage.Prompt.Text _, JobMessage.Prompt.Tokens _, JobMessage.Prompt.Journalled _ ->
                 text(tokens, limit, wanted.keepsStart(), model);
-            case Local.Prompt.Gap gap ->
+            case JobMessage.Prompt.Gap gap ->
                 new TruncatedPrompt(
-                        new Local.Prompt.Tokens(model.encode(gap, limit)),
-                        Local.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
+                        new JobMessage.Prompt.Tokens(model.encode(gap, limit)),
+                        JobMessage.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
                                 + ": what is farthest from the gap is left out"));
-            case Local.Prompt.Chat chat ->
+            case JobMessage.Prompt.Chat chat ->
                 chat(chat, images, tokens.size(), limit, wanted.maxTokens() < context && !wanted.lenient(), model);
         };
     }
@@ -56,13 +56,13 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
                 : Stream.concat(tokens.stream().limit(begin), tokens.stream().skip(tokens.size() - limit + begin))
                         .toList();
         return new TruncatedPrompt(
-                new Local.Prompt.Tokens(kept),
-                Local.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
+                new JobMessage.Prompt.Tokens(kept),
+                JobMessage.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
                         + ": its " + (keepsStart ? "end" : "start") + " is left out"));
     }
 
     private static TruncatedPrompt chat(
-            Local.Prompt.Chat chat, @Nullable ImageChat images, int tokens, int limit, boolean isNamed, ServedModel model) {
+            JobMessage.Prompt.Chat chat, @Nullable ImageChat images, int tokens, int limit, boolean isNamed, ServedModel model) {
         var turns = new ChatTruncationPoints(chat.messages());
         IntUnaryOperator size = cut -> images == null
                 ? model.encode(turns.from(cut, chat), null).size()
@@ -76,11 +76,11 @@ record TruncatedPrompt(Local.Prompt prompt, Local.Warning warning) {
                     + ", but the system prompt and the newest turn have " + size.applyAsInt(cut)
                     + " tokens; raise it, or shorten them");
         }
-        Local.Prompt.Chat kept = turns.from(cut, chat);
+        JobMessage.Prompt.Chat kept = turns.from(cut, chat);
         int all = chat.messages().size();
         return new TruncatedPrompt(
                 kept,
-                Local.Warning.truncated("the prompt of " + tokens + " tokens was truncated: "
+                JobMessage.Warning.truncated("the prompt of " + tokens + " tokens was truncated: "
                                 + (all - kept.messages().size()) + " of its " + all
                                 + " messages are left out, the oldest first")
                         .keeping((int) kept.messages().stream()

@@ -20,7 +20,7 @@ import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.groups.TensorParallelStatus;
 import shoal.verticles.coordinator.groups.TensorParallelController;
@@ -46,7 +46,7 @@ public final class PipelineProof {
         this.profile = profile;
     }
 
-    public Future<Local.Proof> prove(ServedModel model, Pipeline through, Local.AskProof wish) {
+    public Future<ProofMessage.Proof> prove(ServedModel model, Pipeline through, ProofMessage.AskProof wish) {
         var nodes = new TreeSet<NodeId>();
         through.hops().forEach(hop -> nodes.add(hop.node().id()));
         List<Integer> prompt = model.tokens(
@@ -79,7 +79,7 @@ public final class PipelineProof {
     /** A generation that is over. @param trouble why it broke, else empty */
     private record Done(long session, List<Integer> tokens, String trouble) {}
 
-    private Future<Done> generate(List<Integer> prompt, Local.AskProof wish) {
+    private Future<Done> generate(List<Integer> prompt, ProofMessage.AskProof wish) {
         Promise<String> over = Promise.promise();
         var tokens = new ArrayList<Integer>();
         long id = EngineDriver.newId();
@@ -112,18 +112,18 @@ public final class PipelineProof {
         return Future.join(asking).transform(_ -> Future.succeededFuture(answers));
     }
 
-    private Local.Proof proof(
+    private ProofMessage.Proof proof(
             ServedModel model,
             Pipeline through,
             List<Integer> prompt,
             Done done,
             Map<NodeId, Result.Receipts> receipts,
             Map<NodeId, Result.Capabilities> capabilities,
-            List<Local.ProvenHelp> helpers) {
-        var files = new ArrayList<Local.ProvenFile>();
+            List<ProofMessage.ProvenHelp> helpers) {
+        var files = new ArrayList<ProofMessage.ProvenFile>();
         for (Pipeline.Hop hop : through.hops()) {
             ModelManifest.Shard shard = hop.shard();
-            files.add(new Local.ProvenFile(
+            files.add(new ProofMessage.ProvenFile(
                     shard.name(),
                     shard.layers(),
                     shard.piecesRoot(),
@@ -131,7 +131,7 @@ public final class PipelineProof {
                     shard.size(),
                     List.of(hop.node().id())));
         }
-        var stages = new ArrayList<Local.ProvenStage>();
+        var stages = new ArrayList<ProofMessage.ProvenStage>();
         for (int stage = 0; stage < through.hops().size(); stage++) {
             Pipeline.Hop hop = through.hops().get(stage);
             int number = stage;
@@ -147,7 +147,7 @@ public final class PipelineProof {
                     && has.loaded().stream()
                             .anyMatch(shard -> shard.layers().equals(hop.shard().layers())
                                     && shard.piecesRoot().equals(hop.shard().piecesRoot()));
-            stages.add(new Local.ProvenStage(
+            stages.add(new ProofMessage.ProvenStage(
                     hop.node().id(),
                     hop.shard().layers(),
                     loaded,
@@ -159,7 +159,7 @@ public final class PipelineProof {
                             ? "the node does not answer"
                             : receipt == null ? "the node noted nothing of this generation" : ""));
         }
-        return new Local.Proof(
+        return new ProofMessage.Proof(
                 model.name(),
                 model.manifest().modelRoot(),
                 model.isUnsplit(),

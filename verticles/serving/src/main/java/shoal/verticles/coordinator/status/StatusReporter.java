@@ -15,7 +15,7 @@ import shoal.codec.serving.Engine;
 import shoal.codec.serving.Pipeline;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.PagingStages;
@@ -31,7 +31,7 @@ public record StatusReporter(
         Audits audits,
         PagingStages paging,
         ProjectorFinder projectors,
-        Supplier<List<Local.GroupState>> groups) {
+        Supplier<List<StatusMessage.GroupState>> groups) {
     public void answer(CommandBus bus) {
         bus.answerLocally(
                 BusAddresses.SWARM_STATE,
@@ -41,14 +41,14 @@ public record StatusReporter(
         bus.answerLocally(
                 BusAddresses.WORK,
                 _ -> Future.succeededFuture(
-                        new Local.Work(work(), audits.state(), duty(), status.nodeCounts(), groups.get())));
+                        new StatusMessage.Work(work(), audits.state(), duty(), status.nodeCounts(), groups.get())));
     }
 
-    private Local.SwarmState state(List<Local.NodeState> machines) {
+    private StatusMessage.SwarmState state(List<StatusMessage.NodeState> machines) {
         ServedModel model = driver.model();
         Coordinator state = driver.state();
         boolean ready = driver.ready() != null;
-        return new Local.SwarmState(
+        return new StatusMessage.SwarmState(
                 model == null ? null : model.name(),
                 model == null ? null : model.facts(driver.contextLength(profile), projectors.found() != null),
                 ready,
@@ -63,15 +63,15 @@ public record StatusReporter(
                 driver.engine() instanceof Engine engine ? engine.prompts() : List.of());
     }
 
-    private Local.Duty duty() {
+    private StatusMessage.Duty duty() {
         return switch (driver.onDuty().duty()) {
-            case SERVING, RECOVERING -> Local.Duty.SERVING;
-            case STANDING_BY -> Local.Duty.STANDBY;
-            case TAKING_OVER, NOT_READY -> Local.Duty.NOT_READY;
+            case SERVING, RECOVERING -> StatusMessage.Duty.SERVING;
+            case STANDING_BY -> StatusMessage.Duty.STANDBY;
+            case TAKING_OVER, NOT_READY -> StatusMessage.Duty.NOT_READY;
         };
     }
 
-    private List<Local.ModelWork> work() {
+    private List<StatusMessage.ModelWork> work() {
         Engine engine = driver.engine();
         Pipeline pipeline = engine == null ? null : engine.pipeline();
         if (engine == null || pipeline == null) {
@@ -81,7 +81,7 @@ public record StatusReporter(
         Scheduler scheduler = counts.scheduler();
 
         HopTimes hops = scheduler.hops();
-        return List.of(new Local.ModelWork(
+        return List.of(new StatusMessage.ModelWork(
                 driver.knownModel().name(),
                 hops.seen(),
                 hops.sumMicros(),
@@ -91,7 +91,7 @@ public record StatusReporter(
                 scheduler.takenUpPositions(),
                 engine.counts().drafted(),
                 engine.counts().accepted(),
-                new Local.ModelLoad(
+                new StatusMessage.ModelLoad(
                         counts.queued(),
                         scheduler.pagesUsed(),
                         counts.pages(),
@@ -103,10 +103,10 @@ public record StatusReporter(
                         .toList()));
     }
 
-    private static List<Local.StageWork> stages(
+    private static List<StatusMessage.StageWork> stages(
             Pipeline pipeline, StageLoad load, IntFunction<@Nullable ExpertCounts> experts) {
         return IntStream.range(0, Math.min(load.stages(), pipeline.hops().size()))
-                .mapToObj(stage -> new Local.StageWork(
+                .mapToObj(stage -> new StatusMessage.StageWork(
                         pipeline.node(stage),
                         pipeline.hops().get(stage).shard().layers(),
                         load.busyMicros(stage),

@@ -25,7 +25,8 @@ import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.DhtMessage;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
@@ -48,9 +49,9 @@ public final class SwarmStatus {
     private final HeartbeatMonitor watch;
     private final Supplier<@Nullable ServedModel> model;
     private final Supplier<@Nullable Pipeline> pipeline;
-    private final Supplier<List<Local.GroupState>> groups;
+    private final Supplier<List<StatusMessage.GroupState>> groups;
     private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
-    private Local.ProvidersFound listed = new Local.ProvidersFound(List.of());
+    private DhtMessage.ProvidersFound listed = new DhtMessage.ProvidersFound(List.of());
 
     public SwarmStatus(
             CommandBus bus,
@@ -61,7 +62,7 @@ public final class SwarmStatus {
             HeartbeatMonitor watch,
             Supplier<@Nullable ServedModel> model,
             Supplier<@Nullable Pipeline> pipeline,
-            Supplier<List<Local.GroupState>> groups) {
+            Supplier<List<StatusMessage.GroupState>> groups) {
         this.bus = bus;
         this.commands = commands;
         this.profile = profile;
@@ -74,7 +75,7 @@ public final class SwarmStatus {
     }
 
     /** Asks every machine that is known to be on; takes two seconds at most. */
-    Future<List<Local.NodeState>> machines() {
+    Future<List<StatusMessage.NodeState>> machines() {
         return bus.clusterState(false)
                 .compose(swarm -> swarm.hasSteward() ? Future.succeededFuture(present(swarm)) : lookUp())
                 .compose(others -> {
@@ -90,14 +91,14 @@ public final class SwarmStatus {
                                 .onFailure(_ -> silent(id)));
                     }
                     return Future.join(asking).transform(_ -> {
-                        var states = new ArrayList<Local.NodeState>();
+                        var states = new ArrayList<StatusMessage.NodeState>();
                         for (NodeId id : ids) {
                             Result.Capabilities machine = lastHeard.get(id);
                             if (machine != null && !watch.isLost(id)) {
                                 states.add(stateOf(machine));
                             }
                         }
-                        states.sort(Comparator.comparing(Local.NodeState::role).thenComparing(Local.NodeState::node));
+                        states.sort(Comparator.comparing(StatusMessage.NodeState::role).thenComparing(StatusMessage.NodeState::node));
                         return Future.succeededFuture(states);
                     });
                 });
@@ -114,7 +115,7 @@ public final class SwarmStatus {
     private Future<List<NodeId>> lookUp() {
         return bus.ask(
                         BusAddresses.FIND_PROVIDERS,
-                        new Local.FindProviders(
+                        new DhtMessage.FindProviders(
                                 DhtKeys.cluster(profile.cluster().name())))
                 .onSuccess(found -> listed = found)
                 .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
@@ -147,7 +148,7 @@ public final class SwarmStatus {
     private boolean helps(NodeId node) {
         return groups.get().stream()
                 .flatMap(group -> group.members().stream())
-                .anyMatch(member -> member.node().equals(node) && member.part() != Local.GroupMember.Part.UNLINKED);
+                .anyMatch(member -> member.node().equals(node) && member.part() != StatusMessage.GroupMember.Part.UNLINKED);
     }
 
     private String state(NodeId node, String whileWorking) {
@@ -166,7 +167,7 @@ public final class SwarmStatus {
         }
     }
 
-    private Local.NodeState stateOf(Result.Capabilities machine) {
+    private StatusMessage.NodeState stateOf(Result.Capabilities machine) {
         Pipeline through = pipeline.get();
         boolean serves = through != null && through.runsOn(machine.node());
         List<LayerRange> layers = Stream.concat(
@@ -180,7 +181,7 @@ public final class SwarmStatus {
                         machine.node(),
                         serves ? "serving" : helps(machine.node()) ? "helping" : layers.isEmpty() ? "idle" : "standby")
                 : "ready";
-        return new Local.NodeState(
+        return new StatusMessage.NodeState(
                 machine.node(),
                 machine.pid(),
                 machine.role(),
@@ -193,7 +194,7 @@ public final class SwarmStatus {
                 machine.name(),
                 through == null ? List.of() : through.rangesOf(machine.node()).toList(),
                 machine.links(),
-                new Local.Means(
+                new StatusMessage.Means(
                         machine.memoryBytes(),
                         // Each stage counts the context that it could have alone, and all share that room.
                         Math.min(

@@ -10,7 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage.Standing;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.StatusMessage;
 
 class TensorParallelStatusTest {
     private static final Standing WELL = new Standing("", 0);
@@ -51,7 +51,7 @@ class TensorParallelStatusTest {
     }
 
     private static List<String> words(TensorParallelController.Formed formed) {
-        Local.GroupState state = TensorParallelStatus.of(formed);
+        StatusMessage.GroupState state = TensorParallelStatus.of(formed);
         return state.members().stream()
                 .map(member -> member.part().text() + " " + member.share() + " " + member.trouble())
                 .toList();

@@ -24,7 +24,7 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 class ServedModelTest {
     @Test
@@ -44,7 +44,7 @@ class ServedModelTest {
 
         assertEquals(
                 Map.of(SamplingValues.Setting.TEMP, 0.6f), model.recommended().values());
-        var chat = new Local.Prompt.Chat(
+        var chat = new JobMessage.Prompt.Chat(
                 List.of(Map.of("role", "user", "content", "<s>old</s>")), null, Map.of(), ToolChoice.AUTO, null);
         assertEquals(
                 List.of(1),

@@ -30,7 +30,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.client.NodeAdminClient;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
@@ -241,7 +241,7 @@ final class HeartbeatMonitorTest {
     }
 
     private Future<Boolean> leave() {
-        return nodeBus.ask(BusAddresses.LEAVE, new Local.Leave());
+        return nodeBus.ask(BusAddresses.LEAVE, new LifecycleMessage.Leave());
     }
 
     private static Frame.Rested rest(Endpoint node, boolean rest) {

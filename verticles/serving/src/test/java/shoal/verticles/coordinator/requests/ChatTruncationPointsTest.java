@@ -11,11 +11,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.model.text.reply.ToolChoice;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 class ChatTruncationPointsTest {
     /** Each word is a message, whose first letter is its role. {@code c1} is a call and {@code t1} its result. */
-    private static Local.Prompt.Chat chat(List<String> words) {
+    private static JobMessage.Prompt.Chat chat(List<String> words) {
         Map<Character, String> roles = Map.of('s', "system", 'u', "user", 'a', "assistant");
         List<?> messages = words.stream()
                 .map(word -> switch (word.charAt(0)) {
@@ -31,11 +31,11 @@ class ChatTruncationPointsTest {
                     default -> Map.of("role", roles.get(word.charAt(0)), "content", word);
                 })
                 .toList();
-        return new Local.Prompt.Chat(messages, null, Map.of(), ToolChoice.AUTO, null);
+        return new JobMessage.Prompt.Chat(messages, null, Map.of(), ToolChoice.AUTO, null);
     }
 
     private static List<String> kept(List<String> words, int most) {
-        Local.Prompt.Chat chat = chat(words);
+        JobMessage.Prompt.Chat chat = chat(words);
         var turns = new ChatTruncationPoints(chat.messages());
         int cut = turns.firstCut(each -> turns.from(each, chat).messages().size() <= most);
         return turns.from(cut, chat).messages().stream()

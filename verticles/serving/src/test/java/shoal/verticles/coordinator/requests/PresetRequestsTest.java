@@ -8,25 +8,25 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
-import shoal.verticles.bus.Local;
+import shoal.verticles.bus.JobMessage;
 
 final class PresetRequestsTest {
     private static final ModelPreset PRESET =
             new ModelPreset(List.of(), "Serve.", List.of(), Map.of("num_predict", 9.0), List.of("User:"), "");
 
-    private static Local.StartGeneration request(int maxTokens, String stop) {
-        return new Local.StartGeneration(
+    private static JobMessage.StartGeneration request(int maxTokens, String stop) {
+        return new JobMessage.StartGeneration(
                 "id",
-                new Local.Prompt.Text("Once"),
+                new JobMessage.Prompt.Text("Once"),
                 maxTokens,
                 Sampling.GREEDY,
                 SamplingValues.NONE,
                 stop.isEmpty() ? List.of() : List.of(stop),
-                Local.EndTokens.OWN,
+                JobMessage.EndTokens.OWN,
                 null,
                 false,
                 false,
-                new Local.Client("id", "", null, false, false, null),
+                new JobMessage.Client("id", "", null, false, false, null),
                 null);
     }
 

@@ -1,0 +1,93 @@
+package shoal.verticles.bus;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.audit.AuditMessage;
+import shoal.codec.audit.Verdict;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+
+/** The messages within a process about audits and proofs. */
+public interface ProofMessage {
+    /** A coordinator's question for a stage's transcripts. */
+    record AskTranscripts(NodeId from, AuditMessage question) {}
+
+    /** All verdicts of another coordinator that stand. */
+    record VerdictsHeard(NodeId judge, List<Verdict> verdicts) {}
+
+    /**
+     * What audits have done since the coordinator started.
+     *
+     * @param percent as {@code audit.percent}
+     * @param checkpoints that have passed
+     * @param confirmed claims of stages that an audit has confirmed
+     * @param positions that were recomputed, each stage counted
+     * @param redos how often an answer was redone
+     * @param dissolved how many groups gave a false result
+     * @param excluded the nodes that compute in no group because of that, or because they lied
+     */
+    record AuditState(
+            int percent,
+            long checkpoints,
+            long confirmed,
+            long positions,
+            long redos,
+            List<Verdict> liars,
+            long dissolved,
+            List<NodeId> excluded) {
+        public static final AuditState NONE = new AuditState(0, 0, 0, 0, 0, List.of(), 0, List.of());
+    }
+
+    /** Generate some tokens, and have every stage say what went in and out. */
+    record AskProof(String prompt, int tokens, String user) {}
+
+    /**
+     * What the swarm consists of, and what its stages noted of one generation.
+     *
+     * @param modelRoot pieces root of the whole model
+     * @param unsplit whether all shards are cut from the one file of the whole model
+     * @param bootstrap addresses of members of the DHT
+     * @param files what the model consists of
+     * @param stages in order; receipts of one that did not tell are missing
+     * @param tokens that were generated
+     * @param trouble why there is no generation, else empty
+     */
+    record Proof(
+            String model,
+            Hash256 modelRoot,
+            boolean unsplit,
+            String cluster,
+            List<String> bootstrap,
+            List<ProvenFile> files,
+            List<ProvenStage> stages,
+            List<ProvenHelp> helpers,
+            List<Integer> promptTokens,
+            List<Integer> tokens,
+            String trouble) {}
+
+    /** A file of the model, and the nodes that should have its layers loaded. */
+    record ProvenFile(
+            String name, LayerRange layers, Hash256 piecesRoot, Hash256 infoHash, long size, List<NodeId> nodes) {}
+
+    /**
+     * What a helper and its leader counted during the generation. They are asked at slightly different times while other work may go on, so
+     * each count is a range.
+     *
+     * @param member as it was afterwards
+     */
+    record ProvenHelp(LayerRange layers, NodeId leader, StatusMessage.GroupMember member, Rise byLeader, Rise byHelper) {
+        public record Rise(long least, long most) {}
+    }
+
+    /** One stage and its note. */
+    record ProvenStage(
+            NodeId node,
+            LayerRange layers,
+            boolean loaded,
+            long tokensIn,
+            @Nullable Hash256 hashIn,
+            long tokensOut,
+            @Nullable Hash256 hashOut,
+            String trouble) {}
+}
