@@ -70,7 +70,7 @@ final class ApiVerticleTest {
     private ApiVerticle api;
     private String url;
     private final CommandBus bus = CommandBus.install(vertx);
-    private final CompletableFuture<BusAddresses.Topic<JobMessage.GenerationNews>> started = new CompletableFuture<>();
+    private final CompletableFuture<BusAddresses.Topic<JobMessage.GenerationEvent>> started = new CompletableFuture<>();
 
     @BeforeEach
     void open() {
@@ -223,7 +223,7 @@ final class ApiVerticleTest {
         """)
     void aSilentStreamIsKeptAliveAndBreaksInItsOwnForm(String path, String sign, String error) throws Exception {
         String body =
-                afterSilence(path, "\"stream\": true", sign, new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+                afterSilence(path, "\"stream\": true", sign, new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
         String last = body.lines().filter(line -> line.contains("{")).toList().getLast();
         assertEquals(
                 "gone",
@@ -239,7 +239,7 @@ final class ApiVerticleTest {
                 "/v1/chat/completions",
                 "\"stream\": true, \"stream_options\": {\"resumable\": true}",
                 ": keep-alive",
-                new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+                new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
         assertEquals(
                 List.of("id: 0"),
                 body.lines().filter(line -> line.startsWith("id: ")).toList());
@@ -247,7 +247,7 @@ final class ApiVerticleTest {
 
     @Test
     void aSilentWholeAnswerIsPaddedAndStaysJson() throws Exception {
-        var ended = new JobMessage.GenerationNews.Ended(
+        var ended = new JobMessage.GenerationEvent.Ended(
                 List.of(new ReplyEvent.Text("late")), Frame.StopReason.EOS, null, 1, 0, 0, 0, List.of(), 0, true, null);
         assertEquals(
                 "late",
@@ -260,14 +260,14 @@ final class ApiVerticleTest {
     @Test
     void aPaddedAnswerStillTellsItsError() throws Exception {
         String body = afterSilence(
-                "/v1/messages", "\"stream\": false", "\n", new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "gone"));
+                "/v1/messages", "\"stream\": false", "\n", new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
         assertEquals(
                 "api_error",
                 JsonMapper.shared().readTree(body).at("/error/type").asString());
     }
 
     /** Reads until the sign of life, lets the generation end, and returns the whole body. */
-    private String afterSilence(String path, String fields, String sign, JobMessage.GenerationNews end) throws Exception {
+    private String afterSilence(String path, String fields, String sign, JobMessage.GenerationEvent end) throws Exception {
         String body = """
             {"prompt": "a", "input": "a", "messages": [{"role": "user", "content": "a"}],""" + fields + "}";
         HttpRequest request = HttpRequest.newBuilder(URI.create(url).resolve(path))

@@ -97,7 +97,7 @@ final class NamesTest {
                         .toList());
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started = start;
-            return Future.succeededFuture(new JobMessage.GenerationNews.Broken(ErrorCode.BUSY, "busy"));
+            return Future.succeededFuture(new JobMessage.GenerationEvent.Failed(ErrorCode.BUSY, "busy"));
         });
         var api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, null);
         vertx.deployVerticle(api).await();

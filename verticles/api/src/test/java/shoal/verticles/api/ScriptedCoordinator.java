@@ -100,7 +100,7 @@ final class ScriptedCoordinator implements AutoCloseable {
         for (ReplyEvent event : reply) {
             bus.tell(
                     BusAddresses.generation(start.id()),
-                    new JobMessage.GenerationNews.Piece(
+                    new JobMessage.GenerationEvent.Token(
                             List.of(event),
                             start.logprobs() ? List.of(logprob, logprob) : List.of(),
                             new ChosenToken(5, -1, List.of(), SamplingState.START),
@@ -109,7 +109,7 @@ final class ScriptedCoordinator implements AutoCloseable {
         }
         bus.tell(
                 BusAddresses.generation(start.id()),
-                new JobMessage.GenerationNews.Ended(
+                new JobMessage.GenerationEvent.Ended(
                         List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
         return Future.succeededFuture(new JobMessage.GenerationAccepted("m", PROMPT));
     }

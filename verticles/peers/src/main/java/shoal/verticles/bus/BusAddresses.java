@@ -380,7 +380,7 @@ public final class BusAddresses {
     private BusAddresses() {}
 
     /** The coordinator publishes the tokens and the end of one generation here. */
-    public static Topic<JobMessage.GenerationNews> generation(String id) {
+    public static Topic<JobMessage.GenerationEvent> generation(String id) {
         return new Topic<>("local.generation." + id);
     }
 

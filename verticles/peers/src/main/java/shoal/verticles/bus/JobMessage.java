@@ -135,7 +135,7 @@ public sealed interface JobMessage {
     }
 
     /**
-     * Starts a generation. Its news go to {@link BusAddresses#generation}, where the caller must be listening already.
+     * Starts a generation. Its events go to {@link BusAddresses#generation}, where the caller must be listening already.
      *
      * @param maxTokens the limit, which is cut to what the context has room for; 0 for no other limit
      * @param chosen the sampling settings that the model's recommendations must not replace
@@ -331,15 +331,15 @@ public sealed interface JobMessage {
     /** @param vectors as pooled, one for each input; a reranker's are its logits */
     record Embedded(List<float[]> vectors, int tokens) implements EmbedOutcome {}
 
-    /** What comes of a generation: pieces, then one of the others. */
-    sealed interface GenerationNews extends JobMessage {
+    /** What comes of a generation: tokens, and then its end or its failure. */
+    sealed interface GenerationEvent extends JobMessage {
         /**
          * How far its prompt is prefilled.
          *
          * @param text as {@link PromptProgress#text}; empty if there is nothing to tell a client yet
          * @param percent -1 if it is not known
          */
-        record Prefilling(String text, int percent, List<String> machines) implements GenerationNews {
+        record Prefilling(String text, int percent, List<String> machines) implements GenerationEvent {
             /** The request has left the queue. */
             public static final Prefilling BEGUN = new Prefilling("", -1, List.of());
 
@@ -348,8 +348,8 @@ public sealed interface JobMessage {
             }
         }
 
-        /** Comes once before the first piece, if asked for. @param logprobs as a piece's, for each prompt token but the first */
-        record PromptScored(List<List<Logprob>> logprobs) implements GenerationNews {}
+        /** Comes once before the first token, if asked for. @param logprobs as a token's, for each prompt token but the first */
+        record PromptScored(List<List<Logprob>> logprobs) implements GenerationEvent {}
 
         /**
          * One token.
@@ -358,13 +358,13 @@ public sealed interface JobMessage {
          * @param logprobs the token itself and after it the likeliest ones, if log probabilities were asked for, else none
          * @param cachedTokens as in {@link Ended}; negative from a coordinator that tells them only there
          */
-        record Piece(
+        record Token(
                 List<ReplyEvent> events,
                 List<Logprob> logprobs,
                 ChosenToken token,
                 Provenance provenance,
                 int cachedTokens)
-                implements GenerationNews {}
+                implements GenerationEvent {}
 
         /**
          * @param events what was held back until the end
@@ -387,7 +387,7 @@ public sealed interface JobMessage {
                 int recoveries,
                 boolean exact,
                 @Nullable String receipt)
-                implements GenerationNews {
+                implements GenerationEvent {
             /** True for an end that the model or the client chose, false for the limit. */
             public boolean stopped() {
                 return reason != Frame.StopReason.LENGTH;
@@ -425,7 +425,7 @@ public sealed interface JobMessage {
         }
 
         /** @param code {@link ErrorCode#NOT_READY} if another coordinator may go on with the job */
-        record Broken(ErrorCode code, String message) implements GenerationNews, Admission, EmbedOutcome {}
+        record Failed(ErrorCode code, String message) implements GenerationEvent, Admission, EmbedOutcome {}
     }
 
     /** The coordinator cannot take a job as it is, by the client's fault. */

@@ -30,7 +30,7 @@ public interface StageMessage {
             LayerRange layers,
             @Nullable Integer shardId,
             @Nullable List<ByteRange> here,
-            @Nullable Coming coming,
+            @Nullable PendingBytes coming,
             Overlays overlays,
             List<Path> overlayFiles,
             boolean int8Cache) {
@@ -48,7 +48,7 @@ public interface StageMessage {
                 LayerRange layers,
                 @Nullable Integer shardId,
                 @Nullable List<ByteRange> here,
-                @Nullable Coming coming) {
+                @Nullable PendingBytes coming) {
             this(file, piecesRoot, infoHash, layers, shardId, here, coming, Overlays.NONE, List.of(), false);
         }
 
@@ -91,7 +91,7 @@ public interface StageMessage {
     }
 
     /** Bytes of a file that is being fetched. Called from any thread but an event loop. */
-    interface Coming {
+    interface PendingBytes {
         boolean holds(long offset, long size);
 
         /** Waits until these bytes are here and verified. @throws IOException in one line if they won't come */

@@ -89,14 +89,14 @@ public interface StatusMessage {
             String name,
             List<LayerRange> stages,
             List<Result.Link> links,
-            Means means) {}
+            NodeResources means) {}
 
     /**
      * @param memoryBytes that a machine offers
      * @param usedBytes of these, for the layers of all models
      * @param tokensPerSecond if it computed all of this model; 0 while it is not measured
      */
-    record Means(long memoryBytes, long usedBytes, double tokensPerSecond, boolean onBattery, boolean inUse) {}
+    record NodeResources(long memoryBytes, long usedBytes, double tokensPerSecond, boolean onBattery, boolean inUse) {}
 
     /**
      * Nodes that compute one stage together, as they reported a few seconds ago at most.

@@ -220,7 +220,7 @@ public final class NodeExperts {
     }
 
     private static Presence presence(StageMessage.OpenStage wish) {
-        StageMessage.Coming coming = wish.coming();
+        StageMessage.PendingBytes coming = wish.coming();
         List<ByteRange> here = wish.here();
         if (coming != null) {
             return coming::holds;
@@ -249,7 +249,7 @@ public final class NodeExperts {
         var reader = new DiskExperts(
                 file, DiskExperts.outgrowsPageCache(file.sizeBytes(), limits.shareBytes(), machine.physicalBytes()));
         HolderSource holders = holderSource(wish, whole, reader);
-        StageMessage.Coming coming = wish.coming();
+        StageMessage.PendingBytes coming = wish.coming();
         var cache = new ExpertCache(
                 experts,
                 limits.mostBytes(),
@@ -293,7 +293,7 @@ public final class NodeExperts {
         return source;
     }
 
-    private static ExpertSource arriving(ExpertRegistry experts, StageMessage.Coming coming, DiskExperts disk) {
+    private static ExpertSource arriving(ExpertRegistry experts, StageMessage.PendingBytes coming, DiskExperts disk) {
         return new ExpertSource() {
             @Override
             public void read(ExpertId id, ExpertBuffer into) throws IOException {

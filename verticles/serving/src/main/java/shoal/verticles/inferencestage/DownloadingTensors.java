@@ -25,7 +25,7 @@ final class DownloadingTensors implements TensorSource {
     private final TensorPlaces places;
     private final ModelFile file;
     private final LayerRange layers;
-    private final StageMessage.Coming coming;
+    private final StageMessage.PendingBytes coming;
     private final boolean inPlace;
     private final List<Asked> asked = new ArrayList<>();
     private int ready;
@@ -42,7 +42,7 @@ final class DownloadingTensors implements TensorSource {
     private record Asked(int layer, TensorInfo tensor, Consumer<MemorySegment> reader) {}
 
     /** @param inPlace whether weights are read only when their layer is computed */
-    DownloadingTensors(ModelFile file, LayerRange layers, StageMessage.Coming coming, boolean inPlace) {
+    DownloadingTensors(ModelFile file, LayerRange layers, StageMessage.PendingBytes coming, boolean inPlace) {
         this.file = file;
         places = new TensorPlaces(file.header());
         this.layers = layers;

@@ -490,7 +490,7 @@ public final class StageRegistry implements AutoCloseable {
                     LayerWeights.passed(file.header(), wish.layers()).stream()
                             .filter(tensor -> cache == null || !mixture.holds(tensor))
                             .toList());
-            StageMessage.Coming coming = wish.coming();
+            StageMessage.PendingBytes coming = wish.coming();
             DownloadingTensors tensors = coming == null
                     ? null
                     : new DownloadingTensors(file, wish.layers(), coming, early != null && computing.readsWeightsInPlace());
@@ -715,7 +715,7 @@ public final class StageRegistry implements AutoCloseable {
 
     private static ModelFile openFile(StageMessage.OpenStage wish) throws IOException {
         List<ByteRange> here = wish.here();
-        StageMessage.Coming coming = wish.coming();
+        StageMessage.PendingBytes coming = wish.coming();
         if (coming != null) {
             return ModelFile.openSparse(wish.file(), coming::holds);
         }

@@ -14,7 +14,7 @@ import shoal.verticles.bus.StageMessage;
 import shoal.verticles.store.DownloadingFile;
 
 /** A shard that is opened while it is fetched: layer by layer, as its pieces are verified. Safe for several threads. */
-final class DownloadingShard implements StageMessage.Coming {
+final class DownloadingShard implements StageMessage.PendingBytes {
     private static final long FIRST_BYTES = 64 << 10;
 
     final Command.LoadShard command;

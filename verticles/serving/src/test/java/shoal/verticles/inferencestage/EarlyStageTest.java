@@ -79,7 +79,7 @@ class EarlyStageTest {
     private Half file;
 
     /** A file of which the bytes behind the middle are zeros until they come. */
-    private final class Half implements StageMessage.Coming {
+    private final class Half implements StageMessage.PendingBytes {
         private final Path path = directory.resolve("model.gguf");
         private long here = bytes.length / 2;
         private String failure = "";

@@ -363,7 +363,7 @@ class StageNodeTest {
 
     @Test
     void anErrorWhileLayersAreOpenedIsAnswered() {
-        var coming = new StageMessage.Coming() {
+        var coming = new StageMessage.PendingBytes() {
             @Override
             public boolean holds(long offset, long size) {
                 return true;

@@ -80,7 +80,7 @@ final class AnthropicResponseWriter implements ResponseWriter {
 
     @Override
     public ObjectNode finish() {
-        JobMessage.GenerationNews.Ended ended = source.first().ended();
+        JobMessage.GenerationEvent.Ended ended = source.first().ended();
         ObjectNode stop = JsonResponses.object().put("stop_reason", stopReason(ended)).put("stop_sequence", ended.stopText());
         ObjectNode usage = usage(ended.cachedTokens(), ended.tokens());
         source.send(typed("message_delta").set("delta", stop).set("usage", usage));
@@ -93,7 +93,7 @@ final class AnthropicResponseWriter implements ResponseWriter {
         return AnthropicRoutes.error(failure);
     }
 
-    private String stopReason(JobMessage.GenerationNews.Ended ended) {
+    private String stopReason(JobMessage.GenerationEvent.Ended ended) {
         if (!ended.stopped()) {
             return "max_tokens";
         }

@@ -107,7 +107,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
                         case JobMessage.PromptTooLong overflow ->
                             result.tryFail(ApiException.tooLong(call.field(), overflow, false));
                         case JobMessage.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
-                        case JobMessage.GenerationNews.Broken broken -> result.tryFail(explain(broken));
+                        case JobMessage.GenerationEvent.Failed broken -> result.tryFail(explain(broken));
                         default -> {}
                     }
                 },
@@ -119,7 +119,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
         return result.future();
     }
 
-    private static ApiException explain(JobMessage.GenerationNews.Broken broken) {
+    private static ApiException explain(JobMessage.GenerationEvent.Failed broken) {
         return switch (broken.code()) {
             case BUSY -> ApiException.busy(broken.message());
             case LOST, NOT_READY -> ApiException.notReady(broken.message());

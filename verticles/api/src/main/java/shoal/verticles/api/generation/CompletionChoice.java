@@ -18,7 +18,7 @@ public final class CompletionChoice {
     private final List<ContentBlock> calls = new ArrayList<>();
     private List<List<JobMessage.Logprob>> promptLogprobs = List.of();
     private @Nullable ContentBlock open;
-    private JobMessage.GenerationNews.@Nullable Ended ended;
+    private JobMessage.GenerationEvent.@Nullable Ended ended;
 
     CompletionChoice(int index, String id, JobMessage.GenerationAccepted accepted) {
         this.index = index;
@@ -49,7 +49,7 @@ public final class CompletionChoice {
                 .collect(Collectors.joining());
     }
 
-    /** As in {@link JobMessage.GenerationNews.PromptScored}. */
+    /** As in {@link JobMessage.GenerationEvent.PromptScored}. */
     public List<List<JobMessage.Logprob>> promptLogprobs() {
         return promptLogprobs;
     }
@@ -59,20 +59,20 @@ public final class CompletionChoice {
     }
 
     /** This is known from {@link ResponseWriter#ended} on. */
-    public JobMessage.GenerationNews.Ended ended() {
+    public JobMessage.GenerationEvent.Ended ended() {
         return Objects.requireNonNull(ended);
     }
 
-    void scored(JobMessage.GenerationNews.PromptScored scores) {
+    void scored(JobMessage.GenerationEvent.PromptScored scores) {
         promptLogprobs = scores.logprobs();
     }
 
-    void add(JobMessage.GenerationNews.Piece piece, ResponseWriter answer) {
+    void add(JobMessage.GenerationEvent.Token piece, ResponseWriter answer) {
         piece.events().forEach(event -> add(event, answer));
         answer.token(this, piece.logprobs());
     }
 
-    void end(JobMessage.GenerationNews.Ended end, ResponseWriter answer) {
+    void end(JobMessage.GenerationEvent.Ended end, ResponseWriter answer) {
         ended = end;
         end.events().forEach(event -> add(event, answer));
         close(answer);

@@ -202,7 +202,7 @@ final class GenerationExchange {
                         overflow,
                         wanted.truncation() != null);
             case JobMessage.BadRequest(String why) -> ApiException.refused(why);
-            case JobMessage.GenerationNews.Broken(ErrorCode code, String why) ->
+            case JobMessage.GenerationEvent.Failed(ErrorCode code, String why) ->
                 switch (code) {
                     case BUSY -> ApiException.busy(why);
                     case UNSUPPORTED -> ApiException.refused(why); // Clients would repeat a request after a 502.
@@ -238,8 +238,8 @@ final class GenerationExchange {
 
     private void write(ResponseWriter current, CompletionChoice choice, JobMessage news) {
         switch (news) {
-            case JobMessage.GenerationNews.PromptScored scores -> choice.scored(scores);
-            case JobMessage.GenerationNews.Piece piece -> {
+            case JobMessage.GenerationEvent.PromptScored scores -> choice.scored(scores);
+            case JobMessage.GenerationEvent.Token piece -> {
                 if (!piece.logprobs().isEmpty()) {
                     current.weighed(piece.logprobs());
                 }
@@ -248,7 +248,7 @@ final class GenerationExchange {
                     generations.get(choice.index()).finish();
                 }
             }
-            case JobMessage.GenerationNews.Ended ended -> {
+            case JobMessage.GenerationEvent.Ended ended -> {
                 receipts.ended(choice.index(), ended.receipt(), endedChoices + 1 == choices.size());
                 choice.end(ended, current);
                 if (++endedChoices == choices.size()) {

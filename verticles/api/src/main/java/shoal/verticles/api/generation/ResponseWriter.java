@@ -40,7 +40,7 @@ public interface ResponseWriter {
 
     default void closed(ContentBlock block) {}
 
-    /** All of one token has been reported. @param logprobs as in {@link JobMessage.GenerationNews.Piece} */
+    /** All of one token has been reported. @param logprobs as in {@link JobMessage.GenerationEvent.Token} */
     default void token(CompletionChoice choice, List<JobMessage.Logprob> logprobs) {}
 
     /** Whether the generation may end now, since no more of its text will be shown. */

@@ -195,9 +195,9 @@ final class BackgroundGeneration {
             switch (news) {
                 case JobMessage.GenerationAccepted accepted ->
                     write(new AnswerTranscript.Growth(accepted.prompt().ids(), Progress.NONE, "", "", ""));
-                case JobMessage.GenerationNews.Piece piece ->
+                case JobMessage.GenerationEvent.Token piece ->
                     write(growth(new Progress(List.of(piece.token()), piece.provenance(), 0), piece.events()));
-                case JobMessage.GenerationNews.Ended end -> rest = end.events();
+                case JobMessage.GenerationEvent.Ended end -> rest = end.events();
                 default -> {}
             }
         }

@@ -98,7 +98,7 @@ final class InfillResponseWriter implements ResponseWriter {
     @Override
     public ObjectNode finish() {
         CompletionChoice choice = source.first();
-        JobMessage.GenerationNews.Ended ended = choice.ended();
+        JobMessage.GenerationEvent.Ended ended = choice.ended();
         int prompt = choice.accepted().promptTokens();
         ObjectNode end = unsent().put("stop", true)
                 .put("model", source.model())

@@ -78,7 +78,7 @@ final class OllamaResponseWriter implements ResponseWriter {
     @Override
     public ObjectNode finish() {
         CompletionChoice choice = source.first();
-        JobMessage.GenerationNews.Ended ended = choice.ended();
+        JobMessage.GenerationEvent.Ended ended = choice.ended();
         ObjectNode end = JsonResponses.object()
                 .put("done", true)
                 .put("done_reason", ended.stopped() ? "stop" : "length")

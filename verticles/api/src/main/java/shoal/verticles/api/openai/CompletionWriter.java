@@ -107,7 +107,7 @@ abstract class CompletionWriter implements ResponseWriter {
         return usage;
     }
 
-    private static ObjectNode run(JobMessage.GenerationNews.Ended ended) {
+    private static ObjectNode run(JobMessage.GenerationEvent.Ended ended) {
         ObjectNode run = JsonResponses.object();
         ArrayNode stages = run.putArray("stages");
         for (JobMessage.StageRun stage : ended.stages()) {

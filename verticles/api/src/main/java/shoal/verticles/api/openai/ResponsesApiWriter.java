@@ -111,7 +111,7 @@ final class ResponsesApiWriter implements ResponseWriter {
 
     @Override
     public ObjectNode finish() {
-        JobMessage.GenerationNews.Ended ended = source.first().ended();
+        JobMessage.GenerationEvent.Ended ended = source.first().ended();
         int prompt = source.first().accepted().promptTokens();
         String status = ended.stopped() ? "completed" : "incomplete";
         ObjectNode response = response(status);

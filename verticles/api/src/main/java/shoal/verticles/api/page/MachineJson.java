@@ -8,7 +8,7 @@ public final class MachineJson {
     private MachineJson() {}
 
     public static void write(ObjectNode json, StatusMessage.NodeState machine) {
-        StatusMessage.Means means = machine.means();
+        StatusMessage.NodeResources means = machine.means();
         json.put("memory_bytes", means.memoryBytes())
                 .put("used_bytes", means.usedBytes())
                 .put("tokens_per_second_alone", Math.round(10 * means.tokensPerSecond()) / 10.0)

@@ -24,7 +24,7 @@ public final class InFlightRequest {
     @Nullable NodeId coordinator;
 
     /** Null unless a prompt is being prefilled, which also happens after a failover. */
-    JobMessage.GenerationNews.@Nullable Prefilling prefill;
+    JobMessage.GenerationEvent.@Nullable Prefilling prefill;
 
     int tokens;
     int textsToEmbed;
@@ -114,11 +114,11 @@ public final class InFlightRequest {
 
         public void hear(JobMessage news) {
             switch (news) {
-                case JobMessage.GenerationNews.Piece _ -> {
+                case JobMessage.GenerationEvent.Token _ -> {
                     tokens++;
                     prefill = null;
                 }
-                case JobMessage.GenerationNews.Prefilling progress -> prefill = progress;
+                case JobMessage.GenerationEvent.Prefilling progress -> prefill = progress;
                 case JobMessage.Waiting waiting -> lacksMachines = !waiting.reason().isEmpty();
                 default -> {}
             }

@@ -137,7 +137,7 @@ public final class CoordinatorProxyClient {
                 return peer.open(StreamKind.DOOR);
             }
             heard.accept(
-                    new JobMessage.GenerationNews.Broken(
+                    new JobMessage.GenerationEvent.Failed(
                             ErrorCode.LOST,
                             "an older Shoal has taken over, which cannot go on with this answer. Ask again, and update Shoal there"));
             return Future.failedFuture("it is too old");

@@ -243,7 +243,7 @@ public final class CoordinatorProxyServer {
             JobMessage.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
             if (!requests.takesJobs(file) && !(job instanceof JobMessage.StartGeneration text && text.resumed() != null)) {
                 // After NOT_READY the job's owner would ask here again and again.
-                tell(new JobMessage.GenerationNews.Broken(
+                tell(new JobMessage.GenerationEvent.Failed(
                         ErrorCode.BUSY,
                         "the machine that coordinates this model is shutting down or restarting. Ask again shortly"));
                 return;
@@ -271,7 +271,7 @@ public final class CoordinatorProxyServer {
             if (listed != null) {
                 listed.hear(news);
             }
-            if (!(news instanceof JobMessage.GenerationNews.Prefilling prefill)
+            if (!(news instanceof JobMessage.GenerationEvent.Prefilling prefill)
                     || stream.peer().has(Feature.READING)
                             && (listed == null || !prefill.text().isEmpty())) {
                 stream.send(ProxyMessageCodec.write(news));

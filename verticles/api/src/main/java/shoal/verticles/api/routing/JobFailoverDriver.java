@@ -77,7 +77,7 @@ public final class JobFailoverDriver {
         this.client = ((Consumer<JobMessage>) tab::hear).andThen(client);
         driver = new StateMachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
-            client.accept(new JobMessage.GenerationNews.Broken(ErrorCode.INTERNAL, "this machine failed; its log says why"));
+            client.accept(new JobMessage.GenerationEvent.Failed(ErrorCode.INTERNAL, "this machine failed; its log says why"));
         });
         listed = request.add(job, this::withdraw);
     }
@@ -124,7 +124,7 @@ public final class JobFailoverDriver {
 
     private void refuse(ErrorCode code, String why) {
         if (!cancelled && !hasEnded) {
-            client.accept(new JobMessage.GenerationNews.Broken(code, why));
+            client.accept(new JobMessage.GenerationEvent.Failed(code, why));
             cancel();
         }
     }
@@ -151,7 +151,7 @@ public final class JobFailoverDriver {
             case Effect.Deliver<JobMessage> _
             when !hasBegun && tab.refusal() instanceof String why -> {
                 cancel();
-                client.accept(new JobMessage.GenerationNews.Broken(ErrorCode.BUSY, why));
+                client.accept(new JobMessage.GenerationEvent.Failed(ErrorCode.BUSY, why));
             }
             case Effect.Deliver<JobMessage>(JobMessage piece) -> {
                 hasBegun = true;
@@ -164,9 +164,9 @@ public final class JobFailoverDriver {
                 }
             }
             case Effect.End<JobMessage>(JobMessage last) ->
-                end(hasMoved && last instanceof JobMessage.GenerationNews.Ended whole ? whole.timedBy(clock) : last);
+                end(hasMoved && last instanceof JobMessage.GenerationEvent.Ended whole ? whole.timedBy(clock) : last);
             case Effect.Fail<JobMessage>(String why) ->
-                end(new JobMessage.GenerationNews.Broken(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
+                end(new JobMessage.GenerationEvent.Failed(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
         }
     }
 
@@ -183,7 +183,7 @@ public final class JobFailoverDriver {
         hasEnded = true;
         listed.close();
         driver.stop();
-        client.accept(isCutShort && last instanceof JobMessage.GenerationNews.Ended ended ? ended.atLimit() : last);
+        client.accept(isCutShort && last instanceof JobMessage.GenerationEvent.Ended ended ? ended.atLimit() : last);
     }
 
     private void start(Effect.Start<JobMessage> wish) {
@@ -219,16 +219,16 @@ public final class JobFailoverDriver {
                 client.accept(first);
             }
             case JobMessage.GenerationAccepted _ -> {}
-            case JobMessage.GenerationNews.Prefilling prefill when prefill.text().isEmpty() -> {}
-            case JobMessage.GenerationNews.Prefilling prefill -> {
+            case JobMessage.GenerationEvent.Prefilling prefill when prefill.text().isEmpty() -> {}
+            case JobMessage.GenerationEvent.Prefilling prefill -> {
                 spokeNanos = System.nanoTime();
                 awaited.accept(prefill.text());
             }
-            case JobMessage.GenerationNews.Piece piece ->
+            case JobMessage.GenerationEvent.Token piece ->
                 driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));
-            case JobMessage.GenerationNews.Broken(ErrorCode code, String why)
+            case JobMessage.GenerationEvent.Failed(ErrorCode code, String why)
             when code == ErrorCode.NOT_READY -> driver.feed(new Input.Broken<>(number, why));
-            case JobMessage.GenerationNews.Ended _ -> driver.feed(new Input.Ended<>(number, tokens, news));
+            case JobMessage.GenerationEvent.Ended _ -> driver.feed(new Input.Ended<>(number, tokens, news));
             default -> {
                 if (LocalJobSubmitter.isLast(news)) {
                     driver.feed(new Input.Ended<>(number, -1, news));

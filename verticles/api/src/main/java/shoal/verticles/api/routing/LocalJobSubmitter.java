@@ -105,7 +105,7 @@ public final class LocalJobSubmitter {
         var job = new Job(coordinator == null ? -1 : coordinator.coordinator(), wish, heard);
         jobs.add(job);
         if (coordinator == null) {
-            job.replied(new JobMessage.GenerationNews.Broken(
+            job.replied(new JobMessage.GenerationEvent.Failed(
                     ErrorCode.NOT_READY, "this machine does not coordinate that model."));
             return job;
         }
@@ -123,7 +123,7 @@ public final class LocalJobSubmitter {
     private static JobMessage refusal(Throwable failure) {
         String why = String.valueOf(failure.getMessage());
         return !(failure instanceof CommandBus.LocalFailure refused) || refused.code() == ErrorCode.NOT_READY
-                ? new JobMessage.GenerationNews.Broken(ErrorCode.NOT_READY, why)
+                ? new JobMessage.GenerationEvent.Failed(ErrorCode.NOT_READY, why)
                 : new JobMessage.BadRequest(why);
     }
 
@@ -164,8 +164,8 @@ public final class LocalJobSubmitter {
             }
             switch (news) {
                 case JobMessage.GenerationAccepted accepted -> metrics.prompt(accepted.promptTokens());
-                case JobMessage.GenerationNews.Piece _ -> metrics.token();
-                case JobMessage.GenerationNews.Ended end ->
+                case JobMessage.GenerationEvent.Token _ -> metrics.token();
+                case JobMessage.GenerationEvent.Ended end ->
                     metrics.generated(end.tokens(), end.firstTokenMicros(), end.totalMicros());
                 default -> {}
             }
@@ -206,7 +206,7 @@ public final class LocalJobSubmitter {
 
     /** Whether nothing is heard of a job after this. */
     static boolean isLast(JobMessage news) {
-        return news instanceof JobMessage.GenerationNews.Ended
+        return news instanceof JobMessage.GenerationEvent.Ended
                 || news instanceof JobMessage.EmbedOutcome
                 || news instanceof JobMessage.BadRequest;
     }

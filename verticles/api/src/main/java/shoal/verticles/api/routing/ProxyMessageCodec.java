@@ -127,16 +127,16 @@ final class ProxyMessageCodec {
             case JobMessage.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
             case JobMessage.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
-            case JobMessage.GenerationNews.Prefilling(String text, int percent, List<String> machines) -> {
+            case JobMessage.GenerationEvent.Prefilling(String text, int percent, List<String> machines) -> {
                 begin(Kind.PREFILLING).putText(text).putVarint(percent + 1);
                 putList(machines, out::putText);
             }
             case JobMessage.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
-            case JobMessage.GenerationNews.PromptScored(var scores) -> {
+            case JobMessage.GenerationEvent.PromptScored(var scores) -> {
                 begin(Kind.SCORES);
                 putList(scores, this::putLogprobs);
             }
-            case JobMessage.GenerationNews.Piece piece -> {
+            case JobMessage.GenerationEvent.Token piece -> {
                 begin(Kind.PIECE);
                 putList(piece.events(), this::put);
                 putLogprobs(piece.logprobs());
@@ -146,8 +146,8 @@ final class ProxyMessageCodec {
                     out.putVarint(piece.cachedTokens());
                 }
             }
-            case JobMessage.GenerationNews.Ended end -> put(end);
-            case JobMessage.GenerationNews.Broken(ErrorCode code, String why) ->
+            case JobMessage.GenerationEvent.Ended end -> put(end);
+            case JobMessage.GenerationEvent.Failed(ErrorCode code, String why) ->
                 begin(Kind.BROKEN).putVarint(code.number()).putText(why);
             case JobMessage.Embedded(List<float[]> vectors, int tokens) -> {
                 begin(Kind.EMBEDDED);
@@ -213,7 +213,7 @@ final class ProxyMessageCodec {
         }
     }
 
-    private void put(JobMessage.GenerationNews.Ended end) {
+    private void put(JobMessage.GenerationEvent.Ended end) {
         begin(Kind.ENDED);
         putList(end.events(), this::put);
         out.putByte(end.reason().ordinal());
@@ -324,21 +324,21 @@ final class ProxyMessageCodec {
                 case TOO_LONG -> new JobMessage.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new JobMessage.BadRequest(text());
                 case PREFILLING ->
-                    new JobMessage.GenerationNews.Prefilling(
+                    new JobMessage.GenerationEvent.Prefilling(
                             text(),
                             in.remaining() == 0 ? -1 : number(101) - 1,
                             in.remaining() == 0 ? List.of() : list(this::shortText));
                 case WAITING -> new JobMessage.Waiting(text(), false);
-                case SCORES -> new JobMessage.GenerationNews.PromptScored(list(this::logprobs));
+                case SCORES -> new JobMessage.GenerationEvent.PromptScored(list(this::logprobs));
                 case PIECE ->
-                    new JobMessage.GenerationNews.Piece(
+                    new JobMessage.GenerationEvent.Token(
                             list(this::event),
                             logprobs(),
                             ChosenToken.read(in),
                             Provenance.read(in),
                             in.remaining() == 0 ? -1 : number());
                 case ENDED -> ended();
-                case BROKEN -> new JobMessage.GenerationNews.Broken(ErrorCode.ofNumber(number()), text());
+                case BROKEN -> new JobMessage.GenerationEvent.Failed(ErrorCode.ofNumber(number()), text());
                 case EMBEDDED -> new JobMessage.Embedded(list(this::vector), number());
             };
         }
@@ -401,7 +401,7 @@ final class ProxyMessageCodec {
         }
 
         private JobMessage ended() {
-            return new JobMessage.GenerationNews.Ended(
+            return new JobMessage.GenerationEvent.Ended(
                     list(this::event),
                     Frame.StopReason.values()[number(Frame.StopReason.values().length - 1)],
                     optional(this::text),

@@ -45,15 +45,15 @@ final class RemoteJobAttempt implements JobAttempt {
         try {
             hear(
                     frame instanceof Frame.Refused(ErrorCode code, String why)
-                            ? new JobMessage.GenerationNews.Broken(code, why)
+                            ? new JobMessage.GenerationEvent.Failed(code, why)
                             : ProxyMessageCodec.read(frame, ""));
         } catch (MalformedException malformed) {
-            hear(new JobMessage.GenerationNews.Broken(ErrorCode.MALFORMED, String.valueOf(malformed.getMessage())));
+            hear(new JobMessage.GenerationEvent.Failed(ErrorCode.MALFORMED, String.valueOf(malformed.getMessage())));
         }
     }
 
     private void lost(String why) {
-        hear(new JobMessage.GenerationNews.Broken(ErrorCode.NOT_READY, why));
+        hear(new JobMessage.GenerationEvent.Failed(ErrorCode.NOT_READY, why));
     }
 
     private void hear(JobMessage news) {

@@ -94,7 +94,7 @@ public final class TokenQuotaMeter {
             switch (news) {
                 case JobMessage.GenerationAccepted accepted ->
                     unbookedPrompt = accepted.prompt().ids();
-                case JobMessage.GenerationNews.Piece piece -> {
+                case JobMessage.GenerationEvent.Token piece -> {
                     running.add(this);
                     if (piece.cachedTokens() >= 0) {
                         bookPrompt(piece.cachedTokens());
@@ -104,11 +104,11 @@ public final class TokenQuotaMeter {
                     }
                 }
                 case JobMessage.Embedded vectors -> count(vectors.tokens());
-                case JobMessage.GenerationNews.Ended ended -> {
+                case JobMessage.GenerationEvent.Ended ended -> {
                     bookPrompt(ended.cachedTokens());
                     close();
                 }
-                case JobMessage.GenerationNews.Broken _ -> {
+                case JobMessage.GenerationEvent.Failed _ -> {
                     unbookedPrompt = List.of(); // The swarm has failed, not the person.
                     close();
                 }

@@ -61,8 +61,8 @@ class ProxyMessageCodecTest {
                 new JobMessage.FinishGeneration("id"),
                 new JobMessage.PromptTooLong(600, 512),
                 new JobMessage.BadRequest("no"),
-                new JobMessage.GenerationNews.Broken(ErrorCode.NOT_READY, "later"),
-                new JobMessage.GenerationNews.Ended(
+                new JobMessage.GenerationEvent.Failed(ErrorCode.NOT_READY, "later"),
+                new JobMessage.GenerationEvent.Ended(
                         List.of(
                                 new ReplyEvent.Thought("a"),
                                 new ReplyEvent.CallStart("b"),

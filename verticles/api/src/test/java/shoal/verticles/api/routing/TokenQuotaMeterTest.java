@@ -33,7 +33,7 @@ final class TokenQuotaMeterTest {
         for (int cached : List.of(0, told)) {
             TokenQuotaMeter.Tab tab = meter.open(ann.user());
             tab.hear(new JobMessage.GenerationAccepted("m", new JobMessage.Tokenized(PROMPT, _ -> new byte[0])));
-            tab.hear(new JobMessage.GenerationNews.Piece(List.of(), List.of(), null, null, cached));
+            tab.hear(new JobMessage.GenerationEvent.Token(List.of(), List.of(), null, null, cached));
             tab.close();
         }
         assertEquals(2001 + cost, people.usage().tokensToday(ann));

@@ -35,7 +35,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     private final Set<Integer> endTokens;
     private final boolean logprobs;
     private final ResponseTiming clock;
-    private final Consumer<JobMessage.GenerationNews> client;
+    private final Consumer<JobMessage.GenerationEvent> client;
     private final Promise<Pipeline> accepted = Promise.promise();
     private int tokens;
     private int cachedTokens;
@@ -53,7 +53,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
             Set<Integer> endTokens,
             boolean logprobs,
             ResponseTiming clock,
-            Consumer<JobMessage.GenerationNews> client) {
+            Consumer<JobMessage.GenerationEvent> client) {
         this.driver = driver;
         this.audits = audits;
         this.decoder = decoder;
@@ -89,7 +89,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     boolean tell(ChosenToken token, Provenance provenance) {
         clock.token();
         tokens++;
-        client.accept(new JobMessage.GenerationNews.Piece(
+        client.accept(new JobMessage.GenerationEvent.Token(
                 decoder.next(token.id()),
                 logprobs ? logprobs(token.id(), token.logProbability(), token.top()) : List.of(),
                 token,
@@ -108,11 +108,11 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     public void accept(RequestEvent event) {
         switch (event) {
             case RequestEvent.Accepted(Pipeline through) -> accepted.complete(through);
-            case RequestEvent.Started() -> client.accept(JobMessage.GenerationNews.Prefilling.BEGUN);
+            case RequestEvent.Started() -> client.accept(JobMessage.GenerationEvent.Prefilling.BEGUN);
             case RequestEvent.PromptRead prefilled -> {
                 cachedTokens = prefilled.cached();
                 if (!prefilled.scores().isEmpty()) {
-                    client.accept(new JobMessage.GenerationNews.PromptScored(prefilled.scores().stream()
+                    client.accept(new JobMessage.GenerationEvent.PromptScored(prefilled.scores().stream()
                             .map(score -> logprobs(score.token(), score.logProbability(), score.top()))
                             .toList()));
                 }
@@ -132,14 +132,14 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 } else {
                     audits.sign(receipt)
                             .map(json -> ended(end, rest, json))
-                            .otherwise(failure -> new JobMessage.GenerationNews.Broken(
+                            .otherwise(failure -> new JobMessage.GenerationEvent.Failed(
                                     ErrorCode.INTERNAL, "the receipt could not be made: " + failure.getMessage()))
                             .onSuccess(client::accept);
                 }
             }
             case RequestEvent.Failed(ErrorCode code, String message) -> {
                 if (!accepted.tryFail(new CommandException(code, message))) {
-                    client.accept(new JobMessage.GenerationNews.Broken(code, message));
+                    client.accept(new JobMessage.GenerationEvent.Failed(code, message));
                 }
             }
             default -> {}
@@ -154,8 +154,8 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 .toList();
     }
 
-    private JobMessage.GenerationNews ended(RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
-        return new JobMessage.GenerationNews.Ended(
+    private JobMessage.GenerationEvent ended(RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
+        return new JobMessage.GenerationEvent.Ended(
                 rest,
                 hasEnough || decoder.stopText() != null ? Frame.StopReason.STOP : end.reason(),
                 decoder.stopText(),

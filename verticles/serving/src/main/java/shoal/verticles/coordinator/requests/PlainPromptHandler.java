@@ -80,7 +80,7 @@ public record PlainPromptHandler(
     }
 
     private OutputProcessor respond(
-            List<String> stop, boolean logprobs, ResponseTiming clock, Consumer<JobMessage.GenerationNews> client) {
+            List<String> stop, boolean logprobs, ResponseTiming clock, Consumer<JobMessage.GenerationEvent> client) {
         return new OutputProcessor(
                 driver,
                 audits,
@@ -107,19 +107,19 @@ public record PlainPromptHandler(
                     var text = new StringBuilder();
                     OutputProcessor response = respond(List.of(), false, new ResponseTiming(System.nanoTime()), news -> {
                         switch (news) {
-                            case JobMessage.GenerationNews.Piece piece -> {
+                            case JobMessage.GenerationEvent.Token piece -> {
                                 tokens.add(piece.token().id());
                                 text.append(text(piece.events()));
                             }
-                            case JobMessage.GenerationNews.Ended end ->
+                            case JobMessage.GenerationEvent.Ended end ->
                                 whole.complete(new Result.Generated(
                                         prompt,
                                         tokens,
                                         text + text(end.events()),
                                         end.reason().name().toLowerCase(Locale.ROOT)));
-                            case JobMessage.GenerationNews.Broken(ErrorCode code, String message) ->
+                            case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) ->
                                 whole.tryFail(new CommandException(code, message));
-                            case JobMessage.GenerationNews.PromptScored _, JobMessage.GenerationNews.Prefilling _ -> {}
+                            case JobMessage.GenerationEvent.PromptScored _, JobMessage.GenerationEvent.Prefilling _ -> {}
                         }
                     });
                     engine.submit(
@@ -219,9 +219,9 @@ public record PlainPromptHandler(
                     });
         }
 
-        private void tell(JobMessage.GenerationNews news) {
+        private void tell(JobMessage.GenerationEvent news) {
             switch (news) {
-                case JobMessage.GenerationNews.Piece piece -> {
+                case JobMessage.GenerationEvent.Token piece -> {
                     ChosenToken token = piece.token();
                     var now = new Frame.TokenContext(piece.provenance(), token.state());
                     if (progress != null && !now.equals(context)) {
@@ -238,7 +238,7 @@ public record PlainPromptHandler(
                     stream.send(new Frame.GeneratedToken(
                             token.id(), text(piece.events()), token.logProbability(), token.top(), bytes));
                 }
-                case JobMessage.GenerationNews.Ended end -> {
+                case JobMessage.GenerationEvent.Ended end -> {
                     if (end.receipt() instanceof String receipt) {
                         stream.send(new Frame.Receipt(receipt));
                     }
@@ -249,8 +249,8 @@ public record PlainPromptHandler(
                             end.totalMicros(),
                             end.exact() || !stream.peer().protocol().allowsLaterFields()));
                 }
-                case JobMessage.GenerationNews.Broken(ErrorCode code, String message) -> stream.refuse(code, message);
-                case JobMessage.GenerationNews.PromptScored _, JobMessage.GenerationNews.Prefilling _ -> {}
+                case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) -> stream.refuse(code, message);
+                case JobMessage.GenerationEvent.PromptScored _, JobMessage.GenerationEvent.Prefilling _ -> {}
             }
         }
     }

@@ -226,7 +226,7 @@ public final class RequestPreprocessor {
             Journal.Answer answer = inJournal(begun.id(), job.user());
             if (answer == null) {
                 return Future.succeededFuture(
-                        new JobMessage.GenerationNews.Broken(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
+                        new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
             }
             progress = Objects.requireNonNull(driver.state()).progressOf(answer, response::tell);
             if (answer.ended() instanceof Frame.JournalEnded end) {
@@ -242,7 +242,7 @@ public final class RequestPreprocessor {
         List<PictureSpan> images = chat == null ? List.of() : chat.prompt().spans();
         ImageInputPipeline.Held held = chat == null || images.isEmpty() ? null : pictures.hold(chat, job.user());
         if (held == null && !images.isEmpty()) {
-            return Future.succeededFuture(new JobMessage.GenerationNews.Broken(
+            return Future.succeededFuture(new JobMessage.GenerationEvent.Failed(
                     ErrorCode.BUSY, "other requests' pictures fill the coordinator's memory. Ask again later"));
         }
         long id = response.request();
@@ -267,7 +267,7 @@ public final class RequestPreprocessor {
                 });
         Future<JobMessage.Admission> admission = response.accepted()
                 .map(accepted)
-                .otherwise(failure -> new JobMessage.GenerationNews.Broken(
+                .otherwise(failure -> new JobMessage.GenerationEvent.Failed(
                         CommandException.codeOf(failure), String.valueOf(failure.getMessage())));
         if (held == null) {
             return admission;
@@ -287,7 +287,7 @@ public final class RequestPreprocessor {
             for (PromptProgress prompt : leading.prompts()) {
                 if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
                         && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
-                    bus.tell(BusAddresses.generation(job), new JobMessage.GenerationNews.Prefilling(prompt));
+                    bus.tell(BusAddresses.generation(job), new JobMessage.GenerationEvent.Prefilling(prompt));
                 }
             }
         }
@@ -325,7 +325,7 @@ public final class RequestPreprocessor {
     private Future<JobMessage.EmbedOutcome> embed(JobMessage.Embed job) {
         ServedModel model = driver.serving();
         if (!waitingReason.get().isEmpty()) {
-            return Future.succeededFuture(new JobMessage.GenerationNews.Broken(ErrorCode.LOST, waitingReason.get()));
+            return Future.succeededFuture(new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, waitingReason.get()));
         }
         EmbeddingPreprocessor embedder = Objects.requireNonNull(model.embedder(), "the model does not embed");
         int width = embedder.pooling().width();
@@ -343,7 +343,7 @@ public final class RequestPreprocessor {
                         outcome.complete(new JobMessage.PromptTooLong(texts.getLast().length, limit));
                     } else if (!running.containsKey(job.id())) {
                         outcome.complete(
-                                new JobMessage.GenerationNews.Broken(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
+                                new JobMessage.GenerationEvent.Failed(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
                     } else {
                         engine.submit(Request.embedding(id, job.user(), texts), null, event -> {
                             if (event instanceof RequestEvent.Embedded(List<float[]> vectors)) {
@@ -353,7 +353,7 @@ public final class RequestPreprocessor {
                                                 .mapToInt(text -> text.length)
                                                 .sum()));
                             } else if (event instanceof RequestEvent.Failed(ErrorCode code, String message)) {
-                                outcome.tryComplete(new JobMessage.GenerationNews.Broken(code, message));
+                                outcome.tryComplete(new JobMessage.GenerationEvent.Failed(code, message));
                             }
                         });
                     }

@@ -194,7 +194,7 @@ public final class SwarmStatus {
                 machine.name(),
                 through == null ? List.of() : through.rangesOf(machine.node()).toList(),
                 machine.links(),
-                new StatusMessage.Means(
+                new StatusMessage.NodeResources(
                         machine.memoryBytes(),
                         // Each stage counts the context that it could have alone, and all share that room.
                         Math.min(
