@@ -262,6 +262,11 @@
       </dependency>
       <dependency>
         <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-machine</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-app</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -21,6 +21,7 @@
     <module>serving</module>
     <module>documents</module>
     <module>api</module>
+    <module>machine</module>
     <module>app</module>
   </modules>
   <dependencies>

@@ -10,12 +10,12 @@
   </parent>
   <artifactId>shoal-app</artifactId>
   <name>Shoal app</name>
-  <description>The launcher, the demo and the command line; builds shoal.jar</description>
+  <description>The command line and the demo; builds shoal.jar</description>
   <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <dependencies>
     <dependency>
       <groupId>io.github.shoal-llm</groupId>
-      <artifactId>shoal-api</artifactId>
+      <artifactId>shoal-machine</artifactId>
     </dependency>
     <dependency>
       <groupId>io.vertx</groupId>
@@ -130,17 +130,6 @@
     <resources>
       <resource>
         <directory>src/main/resources</directory>
-      </resource>
-      <!-- A machine hands these to those that install from it. -->
-      <resource>
-        <directory>../../config/package</directory>
-        <targetPath>package</targetPath>
-        <includes>
-          <include>install.ps1</include>
-          <include>install.sh</include>
-          <include>launcher.sh</include>
-          <include>start.sh</include>
-        </includes>
       </resource>
       <!-- The bundled model. -->
       <resource>

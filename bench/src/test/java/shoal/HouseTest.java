@@ -48,6 +48,7 @@ class HouseTest {
             "verticles/serving",
             "verticles/documents",
             "verticles/api",
+            "verticles/machine",
             "verticles/app",
             "bench");
 
@@ -982,6 +983,12 @@ class HouseTest {
                                 .toList()),
                 new Rule("text does not depend on the default locale", HouseTest::defaultLocaleCalls),
                 new Rule("only the environment reaches for the process", HouseTest::globalUses),
+                alone(
+                        "the inside of a running machine",
+                        name -> name.matches("shoal\\.verticles\\.launcher\\.(Machine\\$Running|LocalCoordinators|CoordinatorConfig|Part)"),
+                        "verticles.launcher",
+                        "verticles.machine",
+                        "bench"),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
                 alone(
                         "Netty",

@@ -9,6 +9,7 @@ import shoal.verticles.bus.CommandBus;
 /** Breaks every rule of {@link shoal.HouseTest}, which proves by it that each can fail. Never run. */
 public final class TrespasserManager {
     CommandBus crossing;
+    shoal.verticles.launcher.Machine.Running machine;
     org.bouncycastle.cert.X509CertificateHolder certificate;
     io.netty.buffer.ByteBuf netty;
     io.netty.channel.Channel channel;

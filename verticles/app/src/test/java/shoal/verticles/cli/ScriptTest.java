@@ -46,7 +46,7 @@ final class ScriptTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "/peers", "/files", "/serving", "/documents", "/api", "/app"})
+    @ValueSource(strings = {"", "/peers", "/files", "/serving", "/documents", "/api", "/machine", "/app"})
     void buildsForANewSourceInAnyModuleOfVerticles(String module) throws Exception {
         Files.setLastModifiedTime(jar, FileTime.from(Instant.EPOCH));
         Files.createDirectories(directory.resolve("codec/src"));
