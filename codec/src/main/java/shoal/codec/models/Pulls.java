@@ -1,5 +1,6 @@
 package shoal.codec.models;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -21,6 +22,9 @@ import shoal.codec.base.NodeId;
 public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
     /** Ollama's word for the first step. */
     public static final String BEGINNING = "pulling manifest";
+
+    /** A rival settles within a survey or two. One that is queued behind a cancelled run must not hold a pull up for ever. */
+    private static final long RIVAL_PATIENCE_NANOS = Duration.ofSeconds(10).toNanos();
 
     /** A run is one attempt at a pull, numbered by the driver. */
     public sealed interface Input {
@@ -45,7 +49,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
     public sealed interface Effect {
         long run();
 
-        /** Ask the members what they pull. */
+        /** Ask the members what they pull. The survey must have reports that they made after this question. */
         record Ask(long run) implements Effect {}
 
         /** Get the files, and list the model. */
@@ -76,6 +80,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         DiskReport.Pull report;
         Phase phase = Phase.QUEUED;
         long promisedBytes;
+        long waitsUntilNanos = Long.MAX_VALUE;
         boolean hasFiles;
         boolean hasYielded;
 
@@ -135,7 +140,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         effects.clear();
         switch (input) {
             case Input.Begin begin -> runs.put(begin.run, new Run(begin));
-            case Input.Surveyed(long run, Survey survey) -> elect(run(run), survey);
+            case Input.Surveyed(long run, Survey survey) -> elect(run(run), survey, nowNanos);
             case Input.Stepped(long run, String status, long completed, long total) ->
                 step(run(run), status, completed, total, false);
             case Input.Promised(long run, long bytes) -> run(run).promisedBytes = bytes;
@@ -161,19 +166,28 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
                 new DiskReport.Pull(run.begin.name, run.begin.stamp, status, completed, Math.max(0, total), failed);
     }
 
-    /** Two members may have begun at the same moment. One that has got further goes first, and else the older. */
-    private void elect(Run run, Survey survey) {
-        boolean isFirst = survey.pullsOf(run.begin.name).stream()
+    /**
+     * Two members may have begun at the same moment. One that has got further goes first, and else the older. The first also waits until
+     * its rivals have yielded, since their surveys may be from before it began (Lamport's one-bit algorithm for mutual exclusion).
+     */
+    private void elect(Run run, Survey survey, long nowNanos) {
+        List<Survey.Running> contenders = survey.pullsOf(run.begin.name).stream()
                 .filter(each -> each.machine().isOn() && !each.pull().failed())
+                .toList();
+        boolean isFirst = contenders.stream()
                 .min(Comparator.comparing(each -> each.pull().status().equals(BEGINNING)))
                 .filter(first -> first.machine().member().id().equals(self))
                 .isPresent();
-        if (isFirst && run.phase == Phase.RUNNING) {
-            step(run, "looking up " + run.begin.name, 0, 0, false);
-            effects.add(new Effect.Acquire(run.begin.run));
-        } else {
+        boolean hasRival = contenders.stream().anyMatch(each -> !each.machine().member().id().equals(self));
+        if (!isFirst || run.phase != Phase.RUNNING) {
             run.hasYielded = true;
             end(run, new Input.Ended(run.begin.run, "", run.hasFiles));
+        } else if (hasRival && nowNanos < run.waitsUntilNanos) {
+            run.waitsUntilNanos = Math.min(run.waitsUntilNanos, nowNanos + RIVAL_PATIENCE_NANOS);
+            effects.add(new Effect.Ask(run.begin.run));
+        } else {
+            step(run, "looking up " + run.begin.name, 0, 0, false);
+            effects.add(new Effect.Acquire(run.begin.run));
         }
     }
 

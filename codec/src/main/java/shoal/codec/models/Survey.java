@@ -11,6 +11,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 import shoal.codec.member.Member;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Right;
@@ -45,6 +46,21 @@ public record Survey(ModelList list, List<Seen> machines) {
 
     /** @param missing the names of machines that are off */
     public record Standing(State state, String reason, long completed, long total, List<String> missing) {}
+
+    /**
+     * Puts the members' replies in place of their latest reports. A report that was already under way can arrive after a reply, and
+     * would hide a pull that has just begun.
+     *
+     * @hidden
+     */
+    @Internal
+    public Survey withReplies(Map<NodeId, DiskReport> replies) {
+        return new Survey(
+                list,
+                machines.stream()
+                        .map(seen -> new Seen(seen.member, seen.isOn, replies.getOrDefault(seen.member.id(), seen.report)))
+                        .toList());
+    }
 
     /** The pulls that the list has not overtaken. Of several with one name, the first is the one to follow. */
     public List<Running> pulls() {

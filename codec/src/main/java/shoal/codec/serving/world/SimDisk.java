@@ -1,5 +1,8 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.models.Survey;
+import shoal.codec.base.NodeId;
+import java.util.ArrayDeque;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,7 +25,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 
-/** One machine's real {@link Pulls} and {@link DiskKeeper}. Its list and its disk's report travel with each message of its picture. */
+/** One machine's real {@link Pulls} and {@link DiskKeeper}. Its list and its disk's report travel with each exchange of reports. */
 final class SimDisk {
     /** What outlasts the process. */
     static final class Stored {
@@ -32,6 +35,8 @@ final class SimDisk {
     }
 
     record File(Hash256 root, String name, List<String> paths) implements DiskKeeper.Claim {}
+
+    private static final int REPLY_MILLIS = 3_000;
 
     final Stored stored;
 
@@ -130,9 +135,7 @@ final class SimDisk {
         machine.host.cluster.reach(effect.getClass());
         Pulls.Input.Begin run = Objects.requireNonNull(runs.get(effect.run()));
         switch (effect) {
-            case Pulls.Effect.Ask _ ->
-                machine.confirm(() -> pulling.accept(
-                        new Pulls.Input.Surveyed(run.run(), machine.clusterState().survey(stored.list))));
+            case Pulls.Effect.Ask _ -> survey(survey -> pulling.accept(new Pulls.Input.Surveyed(run.run(), survey)));
             case Pulls.Effect.Acquire _ -> {
                 models.acquisitions++;
                 process.after(models.random.nextInt(4_000, 8_000), () -> finish(run));
@@ -142,6 +145,31 @@ final class SimDisk {
             case Pulls.Effect.Forget _ -> stored.pulls.remove(run.name(), run.stamp());
             case Pulls.Effect.Over _ -> {}
         }
+    }
+
+    /** Asks each member for its report, as the product does, and goes on without those that are silent. */
+    private void survey(Consumer<Survey> then) {
+        var replies = new HashMap<NodeId, DiskReport>();
+        List<SimHost> others = models.takingPart().filter(host -> host != machine.host).toList();
+        var ends = new ArrayDeque<Runnable>(List.of(() -> machine.confirm(
+                () -> then.accept(machine.clusterState().survey(stored.list).withReplies(replies)))));
+        Runnable end = () -> Stream.ofNullable(ends.poll()).forEach(Runnable::run);
+        for (SimHost other : others) {
+            SimStreams.End stream = machine.host.cluster.streams.open(machine.host, other, models.random);
+            stream.send(far -> {
+                if (models.machines.get(other) instanceof SimResidency asked) {
+                    DiskReport report = asked.disk.report();
+                    far.send(_ -> {
+                        stream.close();
+                        replies.put(other.id, report);
+                        if (replies.size() == others.size()) {
+                            end.run();
+                        }
+                    });
+                }
+            });
+        }
+        process.after(others.isEmpty() ? 0 : REPLY_MILLIS, end);
     }
 
     private void finish(Pulls.Input.Begin run) {

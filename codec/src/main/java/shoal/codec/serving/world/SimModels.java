@@ -50,9 +50,6 @@ final class SimModels {
 
     int acquisitions;
 
-    /** When a machine last sent its report. */
-    long exchangedNanos;
-
     private final Map<SimHost, SimDisk.Stored> disks = new HashMap<>();
     private final boolean isOn;
     private long calmFromNanos;
@@ -164,15 +161,12 @@ final class SimModels {
                 "the requests of the bad minute are not over");
 
         living().forEach(machine -> machine.confirm(() -> {}));
-        await(() -> living().allMatch(SimResidency::seesTruly), "a picture stays wrong");
+        await(() -> living().allMatch(SimResidency::seesTruly), "a cluster state stays wrong");
         await(this::disksAreInOrder, "the lists and disks do not settle");
-        // A report that is under way would lack the pulls.
-        await(
-                () -> cluster.simulation.nowNanos() - exchangedNanos
-                        >= Duration.ofSeconds(1).toNanos(),
-                "the machines do not come to rest");
         acquisitions = 0;
         any().disk.pull("wanted");
+        // The second begins with the first, or somewhere within its survey.
+        cluster.simulation.runFor(Duration.ofMillis(random.nextInt(1 << random.nextInt(9))));
         any().disk.pull("wanted");
         await(() -> disksAreInOrder() && any().disk.stored.list.find("wanted").isPresent(), "a pull does not end");
         Violation.unless(acquisitions == 1, "one model is fetched " + acquisitions + " times");

@@ -374,7 +374,6 @@ final class SimResidency {
         if (host.cluster.scenario.isOffice()) {
             stream.onClose(() -> driver.accept(new ResidencyInput.Unreachable(with.id)));
         }
-        models.exchangedNanos = host.cluster.simulation.nowNanos();
         Consumer<SimResidency> disks = disks();
         stream.send(far -> {
             SimResidency other = models.machines.get(with);

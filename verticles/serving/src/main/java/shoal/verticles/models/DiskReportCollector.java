@@ -1,5 +1,8 @@
 package shoal.verticles.models;
 
+import java.util.function.Consumer;
+import java.util.function.BiConsumer;
+import java.util.concurrent.ConcurrentHashMap;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
@@ -91,7 +94,7 @@ final class DiskReportCollector {
         peers.onStream(
                 StreamKind.MODELS,
                 stream -> stream.onFrame(frame -> context.executeBlocking(
-                                () -> news(stream.peer(), take(stream.peer(), frame)), false)
+                                () -> news(stream.peer(), take(stream.peer(), frame, _ -> {})), false)
                         .onSuccess(answer -> stream.send(answer).onSuccess(_ -> stream.end()))
                         .onFailure(
                                 failure -> stream.refuse(ErrorCode.MALFORMED, String.valueOf(failure.getMessage())))));
@@ -100,14 +103,14 @@ final class DiskReportCollector {
                     && (!isLarge()
                             || ControlPlane.of(book.roster(), _ -> false).includes(peer.id())
                             || book.isOwner())) {
-                exchange(peer, false);
+                exchange(peer, false, _ -> {});
             }
         });
         if (isLarge()) {
             context.executeBlocking(this::ownReport, false);
             spread();
         } else {
-            call(_ -> true);
+            call(_ -> true, (_, _) -> {});
         }
     }
 
@@ -125,7 +128,7 @@ final class DiskReportCollector {
 
     void spread() {
         context.runOnContext(_ ->
-                GossipTargets.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, false))));
+                GossipTargets.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, false, _ -> {}))));
     }
 
     /** Asks the members that are not known to be off, which also brings the lists into step. It blocks. */
@@ -152,13 +155,15 @@ final class DiskReportCollector {
     }
 
     private Survey survey(Predicate<NodeId> whom) {
-        ModelList list;
-        do { // A report from before a change would lack the new model.
-            list = book.models().list();
+        while (true) {
+            ModelList list = book.models().list();
+            var replies = new ConcurrentHashMap<NodeId, DiskReport>();
             bus.await(Future.<Void>future(
-                    done -> context.runOnContext(_ -> call(whom).onComplete(_ -> done.complete()))));
-        } while (!list.equals(book.models().list()));
-        return bus.await(bus.clusterState(false)).survey(list);
+                    done -> context.runOnContext(_ -> call(whom, replies::put).onComplete(_ -> done.complete()))));
+            if (list.equals(book.models().list())) { // A report from before a change would lack the new model.
+                return bus.await(bus.clusterState(false)).survey(list).withReplies(replies);
+            }
+        }
     }
 
     private void tell(NodeId machine, DiskReport report) {
@@ -166,7 +171,7 @@ final class DiskReportCollector {
     }
 
     /** The cluster state says for whom it is worth waiting. */
-    private Future<?> call(Predicate<NodeId> whom) {
+    private Future<?> call(Predicate<NodeId> whom, BiConsumer<NodeId, DiskReport> replied) {
         var asked = new HashMap<NodeId, Future<?>>();
         for (NodeId id :
                 book.roster().members().stream().map(Member::id).filter(whom).toList()) {
@@ -175,7 +180,7 @@ final class DiskReportCollector {
                     id.equals(book.machine())
                             ? context.executeBlocking(this::ownReport, false)
                             : peers.connect(id)
-                                    .compose(peer -> exchange(peer, false))
+                                    .compose(peer -> exchange(peer, false, report -> replied.accept(id, report)))
                                     .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS));
         }
         return bus.clusterState(true).compose(swarm -> {
@@ -184,7 +189,7 @@ final class DiskReportCollector {
         });
     }
 
-    private Future<Void> exchange(PeerConnection peer, boolean isSecond) {
+    private Future<Void> exchange(PeerConnection peer, boolean isSecond, Consumer<DiskReport> replied) {
         if (!peer.has(Feature.MODELS)) {
             if (peer.role() != Role.CLIENT) {
                 tell(peer.id(), DiskReport.NONE);
@@ -193,9 +198,9 @@ final class DiskReportCollector {
         }
         return context.executeBlocking(() -> news(peer, isSecond), false)
                 .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
-                .compose(answer -> context.executeBlocking(() -> take(peer, answer), false))
+                .compose(answer -> context.executeBlocking(() -> take(peer, answer, replied), false))
                 .compose(differs -> differs && !isSecond
-                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id()).transform(_ -> exchange(peer, true))
+                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id()).transform(_ -> exchange(peer, true, replied))
                         : Future.<Void>succeededFuture())
                 .onFailure(failure -> LOG.debug("no models from {}: {}", peer, failure.getMessage()));
     }
@@ -206,13 +211,13 @@ final class DiskReportCollector {
     }
 
     /** Returns whether the peer's list still differs. */
-    private boolean take(PeerConnection peer, Frame frame) {
+    private boolean take(PeerConnection peer, Frame frame, Consumer<DiskReport> taken) {
         if (!(frame instanceof Frame.Models news)) {
             throw new MalformedException("frame " + frame.type() + " tells no models");
         }
         boolean differs = older.hear(peer, news);
         if (book.roster().member(peer.id()).isPresent()) {
-            note(peer.id(), DiskReport.parse(Frame.copy(news.disk())));
+            taken.accept(note(peer.id(), DiskReport.parse(Frame.copy(news.disk()))));
         }
         return differs;
     }
