@@ -1,5 +1,7 @@
 package shoal.verticles.cli;
 
+import java.util.regex.Pattern;
+import java.util.concurrent.TimeUnit;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.cli.Endings.assertEnds;
@@ -111,16 +113,19 @@ final class JoinIT {
 
             try (var orders = new AdminClient(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
                 orders.give(new Order.Status());
-                Streams.UnderWay answers = atKitchen.begin(2);
-                answers.awaitAll();
-                // The answers take less than a second, and must not end before the removal.
-                attic.machine().signal("STOP");
+                // One answer takes less than a second, and some must still run at the removal.
+                Streams.UnderWay answers = atKitchen.begin(32);
+                assertTrue(answers.heard().tryAcquire(2, TimeUnit.MINUTES), "no answer begins");
                 orders.give(new Order.Remove("attic"));
-                attic.machine().signal("CONT");
-                assertEquals(expected, answers.texts());
-                JsonNode run = answers.told().getFirst().last().path("shoal");
+                assertEquals(expected, answers.texts().subList(0, 2));
+                List<JsonNode> runs = answers.told().stream().map(told -> told.last().path("shoal")).toList();
+                assertTrue(runs.stream().allMatch(run -> run.path("exact").asBoolean()), runs::toString);
+                assertTrue(runs.stream().anyMatch(run -> run.path("recoveries").asInt() > 0), runs::toString);
                 assertTrue(
-                        run.path("recoveries").asInt() > 0 && run.path("exact").asBoolean(), run::toString);
+                        Pattern.compile("which ran layers [^\n]*, is lost: it was removed from the swarm")
+                                .matcher(kitchen.machine().output())
+                                .find(),
+                        kitchen::said);
             }
             assertEnds(attic.machine(), 1, "the owner of \"kitchen\" has removed this machine");
             assertEnds(testbed.on("attic").join(code).machine(), 1, "shoal: the invitation was withdrawn");

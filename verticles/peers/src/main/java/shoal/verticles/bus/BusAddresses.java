@@ -319,7 +319,11 @@ public final class BusAddresses {
     /** A process of the cluster is gone. */
     public static final Topic<LifecycleMessage.MemberLost> MEMBER_LOST = new Topic<>("local.member-lost");
 
+    /** It comes with the roster's change, before the removed machines hear of it. */
     public static final Topic<LifecycleMessage.MembersRemoved> MEMBERS_REMOVED = new Topic<>("local.members-removed");
+
+    /** The connections with removed machines have ended. */
+    public static final Topic<LifecycleMessage.MembersRemoved> MEMBERS_DISCONNECTED = new Topic<>("local.members-disconnected");
 
     /** This process can no longer compute. */
     public static final Topic<LifecycleMessage.DeviceLost> DEVICE_LOST = new Topic<>("local.device-lost");

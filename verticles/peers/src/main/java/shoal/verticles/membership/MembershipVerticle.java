@@ -173,6 +173,7 @@ public final class MembershipVerticle extends VerticleBase {
         var removed = new LifecycleMessage.MembersRemoved(
                 members.stream().filter(id -> !now.contains(id)).toList());
         members = now;
+        bus.tell(BusAddresses.MEMBERS_REMOVED, removed);
         unanswered.retainAll(now);
         introduce();
         followRight();
@@ -180,7 +181,7 @@ public final class MembershipVerticle extends VerticleBase {
         exchangeWithAll()
                 .timeout(FAREWELL.toMillis(), TimeUnit.MILLISECONDS)
                 .transform(_ -> peers.readmit())
-                .onComplete(_ -> bus.tell(BusAddresses.MEMBERS_REMOVED, removed));
+                .onComplete(_ -> bus.tell(BusAddresses.MEMBERS_DISCONNECTED, removed));
     }
 
     /** A machine that may coordinate names that role, in the DHT and in its hellos. An earlier version goes by the hello alone. */

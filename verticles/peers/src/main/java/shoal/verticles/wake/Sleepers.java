@@ -94,7 +94,7 @@ public final class Sleepers extends VerticleBase {
             }
             poll();
         });
-        bus.listen(BusAddresses.MEMBERS_REMOVED, removed -> removed.machines().forEach(offers::remove));
+        bus.listen(BusAddresses.MEMBERS_DISCONNECTED, removed -> removed.machines().forEach(offers::remove));
         return Future.succeededFuture();
     }
 

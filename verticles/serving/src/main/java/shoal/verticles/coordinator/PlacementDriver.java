@@ -145,6 +145,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         bus.listen(BusAddresses.BUSY, _ -> reviews.wake());
         bus.listen(BusAddresses.MILESTONE, _ -> reviews.wake());
         bus.listen(BusAddresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
+        bus.listen(BusAddresses.MEMBERS_REMOVED, removed -> removed.machines().forEach(watch::removed));
         bus.onNews(Command.ShardDamaged.class, this::damaged);
         bus.onNews(Command.ShardProgress.class, (node, progress) -> feed(new UpkeepInput.Fetching(node, progress)));
         // A standby learns in this way where the spares are.

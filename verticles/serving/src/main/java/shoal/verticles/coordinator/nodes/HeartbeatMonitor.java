@@ -153,6 +153,17 @@ public final class HeartbeatMonitor {
         }
     }
 
+    /** A node that has left the roster is lost at once. It gets no more work, and its answers need not wait for its silence. */
+    public void removed(NodeId node) {
+        if (watched.get(node) instanceof Watched known) {
+            if (!known.lost) {
+                known.lost = true;
+                listener.lost(node, "it was removed from the swarm");
+            }
+            forget(node);
+        }
+    }
+
     public void stop() {
         List.copyOf(watched.keySet()).forEach(this::forget);
     }
