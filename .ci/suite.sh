@@ -18,6 +18,8 @@ network_modules='/(peers|files|torrents)/src/'
 stories='StoryTest$'
 # These download nothing, so they can run beside the other end-to-end tests, in a network of their own.
 offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|EarlierVersionIT|EarlierMachinesIT)$'
+# The machines of these divide their work by measured speeds, so they run after all other lanes.
+lone_tests='/ParallelPrefillIT$'
 # At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.
 late_c2='-XX:Tier4InvocationThreshold=100000 -XX:Tier4MinInvocationThreshold=12000 -XX:Tier4CompileThreshold=300000 -XX:Tier4BackEdgeThreshold=800000'
 late_c2+=" -Xms1g -XX:CompileCommand=quiet $(printf -- '-XX:CompileCommand=CompileThresholdScaling,shoal.bridge.%s.*::*,0.05 ' kernel.vector hash)"
@@ -86,13 +88,13 @@ class_names() { sed -E 's|.*/src/test/java/(.*)\.java|\1|'; }
 
 # run_classes SOURCES MAVEN_OPTION…: tests with heartbeats and timeouts get the processors first, and those that only compute fill the gaps.
 run_classes() {
-  local all units network swarms whole offline='' forks=2
+  local all units network swarms whole offline='' forks=2 status=0
   all=$(class_names <<<"$1" | tee "$logs/classes.txt")
   units=$(grep 'Test$' <<<"$all")
   network=$(grep -E "$network_modules" <<<"$1" | class_names)
   swarms=$(grep -vE "$network_modules|IT.java" <<<"$1" | class_names | grep -vE "$compute_tests|$allocation_tests|$stories")
   shift
-  whole=$(grep 'IT$' <<<"$all")
+  whole=$(grep 'IT$' <<<"$all" | grep -vE "$lone_tests")
   if unshare --net ip link set lo up 2>/dev/null; then
     offline=$(grep -E "$offline_tests" <<<"$whole")
     whole=$(grep -vE "$offline_tests" <<<"$whole")
@@ -109,7 +111,9 @@ run_classes() {
   export SHOAL_TEST_JDK=$JAVA_HOME
   test_lane offline 1 "$offline" "$@" "-Djvm=$home/.ci/offline/bin/java"
   tell_progress
-  await_lanes
+  await_lanes || status=1
+  test_lane alone 0 "$(grep -E "$lone_tests" <<<"$all")" "$@"
+  await_lanes && return $status
 }
 
 summarise() { # NAME STATUS: writes what each test class cost, dearest first, and returns the status

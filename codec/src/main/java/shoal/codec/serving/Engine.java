@@ -66,6 +66,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private final Surroundings world;
     private final IntSupplier term;
     private final ReplicaSet replicas;
+    private final Map<NodeId, Long> sectionPositions = new LinkedHashMap<>();
     private final ModelReplica primary;
     private final ReplicaDispatcher dispatcher;
     /** The primary's. */
@@ -113,7 +114,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         mover = world.openKvNetwork() instanceof KvTransport network
                 ? new KvTransferScheduler(network, settings, world, effects::add, clock)
                 : new LegacyKvMover(effects::add, clock);
-        var context = new EngineContext(settings, world, term, mover, clock, effects::add);
+        var context = new EngineContext(settings, world, term, mover, clock, effects::add, sectionPositions);
         replicas = new ReplicaSet(number, context, new Computed(), new Placed());
         primary = replicas.primary;
         stages = primary.stages;
@@ -197,6 +198,16 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     @Internal
     public SchedulerCounters counts() {
         return replicas.counts();
+    }
+
+    /**
+     * How many positions each node has prefilled in sections, each layer counted.
+     *
+     * @hidden
+     */
+    @Internal
+    public Map<NodeId, Long> sectionPositions() {
+        return Map.copyOf(sectionPositions);
     }
 
     /**

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.base.NodeId;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
@@ -9,6 +11,7 @@ import shoal.codec.internal.serving.KvMover;
  * What all pipelines of one engine share.
  *
  * @param term under which the coordinator leads
+ * @param sectionPositions as {@link Engine#sectionPositions}
  */
 record EngineContext(
         EngineSettings settings,
@@ -16,7 +19,8 @@ record EngineContext(
         IntSupplier term,
         KvMover mover,
         LongSupplier clock,
-        Consumer<EngineEffect> out) {
+        Consumer<EngineEffect> out,
+        Map<NodeId, Long> sectionPositions) {
     long nowNanos() {
         return clock.getAsLong();
     }

@@ -71,6 +71,7 @@ final class ParallelPrefill {
 
     private final LongSupplier clock;
     private final Consumer<EngineEffect> out;
+    private final Map<NodeId, Long> sectionPositions;
     private final PrefillSpeeds speeds = new PrefillSpeeds();
 
     /** Until when each of these nodes is left out. */
@@ -121,6 +122,7 @@ final class ParallelPrefill {
         mover = context.mover();
         clock = context.clock();
         out = context.out();
+        sectionPositions = context.sectionPositions();
         scheduler.pausingPrompts(asked -> asked == session ? bound : othersWait ? 0 : Integer.MAX_VALUE);
     }
 
@@ -230,6 +232,9 @@ final class ParallelPrefill {
                 if (open.passed(result) instanceof Slice passed) {
                     reviewAt = isTimed(open) ? reviewAt : 0;
                     speeds.computed(open.stages.pipeline(), passed.tokenCount(), result.busyMicros(), now);
+                    for (Frame.StageEntry section : open.stages.pipeline().entries()) {
+                        sectionPositions.merge(section.node(), (long) passed.tokenCount() * section.layers().count(), Long::sum);
+                    }
                     prefilled = passed.end();
                     advancedNanos = now;
                 }

@@ -34,6 +34,16 @@ final class PrometheusMetrics {
         stages(text, work, "shoal_stage_tokens_total", StatusMessage.StageWork::tokens);
         head(text, "shoal_stage_batches_total", "counter", "Micro-batches that a stage has computed");
         stages(text, work, "shoal_stage_batches_total", StatusMessage.StageWork::batches);
+        head(text, "shoal_section_positions_total", "counter", "Positions that a node has prefilled with others, each layer counted");
+        for (StatusMessage.ModelWork model : work.models()) {
+            model.sectionPositions()
+                    .forEach((node, positions) -> line(
+                            text,
+                            "shoal_section_positions_total{model=\"%s\",node=\"%s\"} %d",
+                            escaped(model.model()),
+                            node.toHex(),
+                            positions));
+        }
         head(text, "shoal_replayed_positions_total", "counter", "Positions sent once more to stages that took over");
         models(text, work, "shoal_replayed_positions_total", StatusMessage.ModelWork::replayedPositions);
         head(text, "shoal_copied_positions_total", "counter", "Positions of which stages that took over had copies");

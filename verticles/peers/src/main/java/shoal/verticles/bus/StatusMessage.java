@@ -192,6 +192,7 @@ public interface StatusMessage {
      * @param hopSlowMicros the same of the slowest in a hundred
      * @param replayedPositions that were sent once more to stages that took over
      * @param copiedPositions of which these had copies instead
+     * @param sectionPositions that each node has prefilled in sections, each layer counted
      */
     record ModelWork(
             String model,
@@ -205,7 +206,8 @@ public interface StatusMessage {
             long acceptedTokens,
             ModelLoad load,
             List<StageWork> stages,
-            List<List<StageWork>> replicas) {}
+            List<List<StageWork>> replicas,
+            Map<NodeId, Long> sectionPositions) {}
 
     /** By its own word, since its pipeline has so many stages. */
     record StageWork(

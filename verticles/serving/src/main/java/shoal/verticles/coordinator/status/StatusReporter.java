@@ -100,7 +100,8 @@ public record StatusReporter(
                 stages(pipeline, scheduler.load(), paging::counts),
                 engine.replicaLoads().entrySet().stream()
                         .map(each -> stages(each.getKey(), each.getValue(), _ -> null))
-                        .toList()));
+                        .toList(),
+                engine.sectionPositions()));
     }
 
     private static List<StatusMessage.StageWork> stages(

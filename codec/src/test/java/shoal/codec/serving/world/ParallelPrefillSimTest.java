@@ -20,7 +20,7 @@ import shoal.codec.models.PromptProgress;
 import shoal.codec.serving.Coordinator;
 
 /** A model of 8 GB prefills a coding agent's prompt on unequal machines, with the real coordinator. */
-class SharedPrefillSimTest {
+class ParallelPrefillSimTest {
 
     private static final int TOKENS = 30_000;
 
