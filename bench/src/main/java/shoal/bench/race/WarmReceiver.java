@@ -20,7 +20,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /**
  * What of a node fetches shards, in a process of its own: fetches one file after the other, and prints a line for each: milliseconds
@@ -37,7 +37,7 @@ public final class WarmReceiver {
                 .read();
         Vertx vertx = Vertx.vertx(new VertxOptions().setPreferNativeTransport(true));
         CommandBus bus = CommandBus.install(vertx);
-        try (ShardStore store = ShardStore.open(directory, BlockHashers.best())) {
+        try (ModelFileStore store = ModelFileStore.open(directory, BlockHashers.best())) {
             QuicEndpoint endpoint = await(QuicEndpoint.open(
                     vertx,
                     Identity.create(),

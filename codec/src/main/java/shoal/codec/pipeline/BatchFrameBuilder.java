@@ -29,7 +29,7 @@ final class BatchFrameBuilder {
 
     /** Work for all stages, or for those that it fills up. */
     void work(MicroBatch batch, Epoch epoch, int stages, List<Effect> to) {
-        RecoveringStages group = batch.refill;
+        FailedOverStageRange group = batch.refill;
         if (group != null && group.first() > 0) {
             to.add(new Effect.SendAgain(new Frame.Replay(
                     new BatchHead(pipeline, epoch, batch.number, group.first() - 1, group.last(), batch.slices))));

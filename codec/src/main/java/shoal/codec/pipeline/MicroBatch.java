@@ -13,7 +13,7 @@ final class MicroBatch {
     final List<Sequence> sequences;
 
     /** Stages that it fills up; null for one that goes through all of them. */
-    final @Nullable RecoveringStages refill;
+    final @Nullable FailedOverStageRange refill;
 
     final long sentNanos;
     long deadlineNanos;
@@ -66,7 +66,7 @@ final class MicroBatch {
             int number,
             List<Slice> slices,
             List<Sequence> sequences,
-            @Nullable RecoveringStages refill,
+            @Nullable FailedOverStageRange refill,
             long sentNanos,
             long patienceNanos) {
         this.number = number;

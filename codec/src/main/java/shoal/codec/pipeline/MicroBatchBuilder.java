@@ -57,7 +57,7 @@ final class MicroBatchBuilder {
 
     private final List<Slice> slices = new ArrayList<>();
     private final List<Sequence> sequences = new ArrayList<>();
-    private @Nullable RecoveringStages refill;
+    private @Nullable FailedOverStageRange refill;
     private int stages = 1;
     private long turn;
     private LongToIntFunction bounds = _ -> Integer.MAX_VALUE;
@@ -460,7 +460,7 @@ final class MicroBatchBuilder {
         lacking.sort(Comparator.comparingInt(sequence -> sequence.computed - sequence.refillDispatched));
         room = Math.min(room, MOST_CHUNK);
         for (Sequence sequence : lacking) {
-            RecoveringStages group = sequence.refill.getFirst();
+            FailedOverStageRange group = sequence.refill.getFirst();
             if (refill != null && !refill.equals(group)) {
                 continue;
             }

@@ -57,7 +57,7 @@ final class PendingKvLoads implements KvConnector {
 
     private void goOn(Sequence sequence) {
         sequence.awaited = null;
-        if (sequence.refill.contains(new RecoveringStages(0, stages - 1)) && sequence.fromCopies() == 0) {
+        if (sequence.refill.contains(new FailedOverStageRange(0, stages - 1)) && sequence.fromCopies() == 0) {
             admitted.recompute(sequence);
         }
     }

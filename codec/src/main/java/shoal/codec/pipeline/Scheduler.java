@@ -898,7 +898,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** Plans how each sequence is restored on the fresh stages: from KV backups or disks, by replay, or from its first token. */
     private void takeOver(SortedSet<Integer> fresh, Map<Integer, CopiedPages> copies) {
-        List<RecoveringStages> groups = RecoveringStages.of(fresh);
+        List<FailedOverStageRange> groups = FailedOverStageRange.of(fresh);
         for (Sequence sequence : List.copyOf(admitted.active()).reversed()) {
             if (sequence.computed == 0) {
                 continue;
@@ -908,7 +908,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.copied(
                         stage, sent == null ? 0 : sent.worthTaking(sequence.id(), cost), admitted.pool.hasState(stage));
             }
-            sequence.refill(RecoveringStages.join(sequence.refill, groups));
+            sequence.refill(FailedOverStageRange.join(sequence.refill, groups));
             if (!sequence.isRefilled()) {
                 admitted.connector.consider(sequence);
             }

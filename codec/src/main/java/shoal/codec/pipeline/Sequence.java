@@ -62,7 +62,7 @@ final class Sequence {
     int inFlight;
 
     /** The new stages that must be refilled to the computed length, group by group. */
-    List<RecoveringStages> refill = List.of();
+    List<FailedOverStageRange> refill = List.of();
 
     int refilled;
     int refillDispatched;
@@ -313,7 +313,7 @@ final class Sequence {
     }
 
     /** Sets the stages that lack the computed positions, apart from their KV backups. */
-    void refill(List<RecoveringStages> groups) {
+    void refill(List<FailedOverStageRange> groups) {
         refill = groups;
         refilled = fromCopies();
         refillDispatched = refilled;
@@ -338,7 +338,7 @@ final class Sequence {
     }
 
     /** A copied state serves one length only, so all stages of the group that have a state must have copied the same. */
-    private int copiedSnapshot(RecoveringStages group) {
+    private int copiedSnapshot(FailedOverStageRange group) {
         int length = IntStream.rangeClosed(group.first(), group.last())
                 .map(stage -> copied.getOrDefault(stage, 0))
                 .reduce(computed, Math::min);

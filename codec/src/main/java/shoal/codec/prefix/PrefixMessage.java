@@ -11,7 +11,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.PrefixFieldCodec;
-import shoal.codec.internal.wire.Int8Order;
+import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.wire.Frame;
 
 /** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */
@@ -32,7 +32,7 @@ public sealed interface PrefixMessage {
 
         /** @param cache the node's type, which counts unless the order names int8 */
         public StateKind kind(String cache) {
-            return new StateKind(model, Int8Order.unmarked(order), Int8Order.isMarked(order) ? "int8" : cache);
+            return new StateKind(model, Int8CacheMark.unmarked(order), Int8CacheMark.isMarked(order) ? "int8" : cache);
         }
     }
 

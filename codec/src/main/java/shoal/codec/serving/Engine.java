@@ -114,7 +114,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         mover = world.openKvNetwork() instanceof KvTransport network
                 ? new KvTransferScheduler(network, settings, world, effects::add, clock)
                 : new LegacyKvMover(effects::add, clock);
-        var context = new EngineContext(settings, world, term, mover, clock, effects::add, sectionPositions);
+        var context = new SharedReplicaContext(settings, world, term, mover, clock, effects::add, sectionPositions);
         replicas = new ReplicaSet(number, context, new Computed(), new Placed());
         primary = replicas.primary;
         stages = primary.stages;

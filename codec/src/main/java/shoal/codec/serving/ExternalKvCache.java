@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.internal.serving.KvMover;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageLoad;
 import shoal.codec.prefix.PrefixChoice;
@@ -95,7 +95,7 @@ final class ExternalKvCache {
                 && !lastOrder.isEmpty()
                 && !lastOrder.equals(host.order())
                 && !lastOrder.equals(
-                        CorrectedOrder.marked(Provenance.ANY_INEXACT, CorrectedOrder.isMarked(lastOrder)))) {
+                        CorrectedModelMark.marked(Provenance.ANY_INEXACT, CorrectedModelMark.isMarked(lastOrder)))) {
             mover.cancelCopies(_ -> true);
         }
         lastOrder = host.order();

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.internal.wire.CorrectedOrder;
-import shoal.codec.internal.wire.Int8Order;
+import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
 import shoal.codec.pipeline.EmbeddingQueue;
@@ -77,7 +77,7 @@ final class ModelReplica {
     final ExternalKvCache cache;
     final ParallelPrefill sharing;
 
-    private final EngineContext context;
+    private final SharedReplicaContext context;
     private final Surroundings world;
     private final ReplicaSet set;
     private final Requests requests;
@@ -96,7 +96,7 @@ final class ModelReplica {
     private long joinsUntilNanos = Long.MAX_VALUE;
     private long usedNanos;
 
-    ModelReplica(long number, EngineContext context, ReplicaSet set, Requests requests, Owner owner) {
+    ModelReplica(long number, SharedReplicaContext context, ReplicaSet set, Requests requests, Owner owner) {
         this.number = number;
         this.context = context;
         this.set = set;
@@ -270,8 +270,8 @@ final class ModelReplica {
                     ? null
                     : memory.exact()
                             ? stages.order()
-                            : CorrectedOrder.foreign(
-                                    Provenance.ANY_INEXACT, stages.order(), Int8Order.isMarked(stages.order()));
+                            : CorrectedModelMark.foreign(
+                                    Provenance.ANY_INEXACT, stages.order(), Int8CacheMark.isMarked(stages.order()));
         }
 
         /** The journal knows only the primary's provenance. */
@@ -382,7 +382,7 @@ final class ModelReplica {
                                     true,
                                     "stages took over that add or round numbers in another way; tokens may differ from here on"));
         }
-        if (CorrectedOrder.isMixed(stages.order()) && !before.equals(stages.order())) {
+        if (CorrectedModelMark.isMixed(stages.order()) && !before.equals(stages.order())) {
             context.out()
                     .accept(new EngineEffect.Note(
                             true,

@@ -109,7 +109,7 @@ final class ParallelPrefill {
             long engine,
             ActivePipeline answering,
             Scheduler scheduler,
-            EngineContext context,
+            SharedReplicaContext context,
             Runnable schedule,
             Predicate<NodeId> isFree) {
         number = ~engine;

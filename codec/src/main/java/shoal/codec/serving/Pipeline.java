@@ -12,8 +12,8 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.CorrectedOrder;
-import shoal.codec.internal.wire.Int8Order;
+import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
@@ -62,17 +62,17 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
     String order(List<String> orders, IntFunction<ActivationType> wanted) {
         List<Integer> rounded = roundedAfter(wanted);
         List<LayerRange> cut = hops.stream().map(hop -> hop.shard().layers()).toList();
-        String mark = CorrectedOrder.markOf(orders);
-        boolean isExact = !CorrectedOrder.isMixed(mark)
+        String mark = CorrectedModelMark.markOf(orders);
+        boolean isExact = !CorrectedModelMark.isMixed(mark)
                 && orders.stream().allMatch(order -> Provenance.of(order).exact());
         return orders.stream().distinct().count() == 1 && rounded.isEmpty()
                 ? orders.getFirst()
-                : Int8Order.marked(
+                : Int8CacheMark.marked(
                         (isExact ? "" : Provenance.BY_BATCH)
                                 + "cut "
                                 + Hash256.sha256((orders + " " + cut + rounded).getBytes(StandardCharsets.UTF_8))
                                 + mark,
-                        orders.stream().allMatch(Int8Order::isMarked));
+                        orders.stream().allMatch(Int8CacheMark::isMarked));
     }
 
     public NodeId node(int stage) {

@@ -41,7 +41,7 @@ final class ReplicaDispatcher {
     /** Newer pages follow those that were sent ahead once these have arrived, and no sooner than this. The time doubles with each try. */
     private static final long AHEAD_NANOS = Duration.ofSeconds(5).toNanos();
 
-    private final EngineContext context;
+    private final SharedReplicaContext context;
     private final ReplicaSet replicas;
     private final ModelReplica primary;
     /** Null where there are no replicas. */
@@ -58,7 +58,7 @@ final class ReplicaDispatcher {
 
     private record Move(RequestState row, SchedulerLoad.Job job, ModelReplica source, ModelReplica target, double gain) {}
 
-    ReplicaDispatcher(EngineContext context, ReplicaSet replicas) {
+    ReplicaDispatcher(SharedReplicaContext context, ReplicaSet replicas) {
         this.context = context;
         this.replicas = replicas;
         primary = replicas.primary;

@@ -46,7 +46,7 @@ final class ReplicaSet {
 
     final ModelReplica primary;
 
-    private final EngineContext context;
+    private final SharedReplicaContext context;
     private final ModelReplica.Requests requests;
     private final List<ModelReplica> all = new ArrayList<>();
     /** Stopped replicas whose stages still write their requests to the disks. */
@@ -112,7 +112,7 @@ final class ReplicaSet {
         }
     }
 
-    ReplicaSet(long number, EngineContext context, ModelReplica.Requests requests, ModelReplica.Owner placement) {
+    ReplicaSet(long number, SharedReplicaContext context, ModelReplica.Requests requests, ModelReplica.Owner placement) {
         this.context = context;
         this.requests = requests;
         primary = new ModelReplica(number, context, this, requests, placement);

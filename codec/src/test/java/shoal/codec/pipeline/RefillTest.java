@@ -13,9 +13,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class RefillTest {
     @Test
     void neighboursFormAGroupAlsoAcrossTwoLosses() {
-        List<RecoveringStages> first = RecoveringStages.of(new TreeSet<>(List.of(0, 1, 3, 6)));
-        assertEquals(List.of(new RecoveringStages(0, 1), new RecoveringStages(3, 3), new RecoveringStages(6, 6)), first);
-        assertEquals(List.of(new RecoveringStages(0, 3), new RecoveringStages(6, 6)), RecoveringStages.join(first, List.of(new RecoveringStages(2, 2))));
+        List<FailedOverStageRange> first = FailedOverStageRange.of(new TreeSet<>(List.of(0, 1, 3, 6)));
+        assertEquals(List.of(new FailedOverStageRange(0, 1), new FailedOverStageRange(3, 3), new FailedOverStageRange(6, 6)), first);
+        assertEquals(List.of(new FailedOverStageRange(0, 3), new FailedOverStageRange(6, 6)), FailedOverStageRange.join(first, List.of(new FailedOverStageRange(2, 2))));
     }
 
     /** @param states which of the two stages have a state in their replica, as bits */
@@ -27,7 +27,7 @@ final class RefillTest {
         sequence.states = 1;
         sequence.copied(0, first, (states & 1) != 0);
         sequence.copied(1, second, (states & 2) != 0);
-        sequence.refill(List.of(new RecoveringStages(0, 1)));
+        sequence.refill(List.of(new FailedOverStageRange(0, 1)));
         assertEquals(restored, sequence.refilled);
         sequence.withoutCopies();
         assertEquals(0, sequence.refilled);
@@ -40,7 +40,7 @@ final class RefillTest {
         sequence.computed = computed;
         sequence.copied(2, 64, false);
         sequence.copied(3, copied, false);
-        sequence.refill(List.of(new RecoveringStages(2, 3)));
+        sequence.refill(List.of(new FailedOverStageRange(2, 3)));
         assertEquals(restored, sequence.refilled);
     }
 }

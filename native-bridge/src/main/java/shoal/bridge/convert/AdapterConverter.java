@@ -43,14 +43,14 @@ public final class AdapterConverter {
         if (!names.contains(CONFIG) || Collections.disjoint(names, WEIGHTS)) {
             return List.of();
         }
-        AdapterFiles.requireNoOtherWeights(names);
+        LoraFileClassifier.requireNoOtherWeights(names);
         return names.stream()
                 .filter(name -> isDescription(name) || WEIGHTS.contains(name))
                 .toList();
     }
 
     private static boolean isDescription(String name) {
-        return name.equals(CONFIG) || AdapterFiles.READ.contains(name) || CheckpointFiles.isNamedTemplate(name);
+        return name.equals(CONFIG) || LoraFileClassifier.READ.contains(name) || HfFileSelector.isNamedTemplate(name);
     }
 
     public static void convert(Path path, Gguf model, Path out) throws IOException {
@@ -68,7 +68,7 @@ public final class AdapterConverter {
         Path folder = Files.isDirectory(path)
                 ? path
                 : Objects.requireNonNull(path.toAbsolutePath().getParent());
-        List<String> names = CheckpointFolder.list(folder);
+        List<String> names = HfCheckpointFolder.list(folder);
         String weights = path.toString().endsWith(".safetensors")
                 ? String.valueOf(path.getFileName())
                 : WEIGHTS.stream().filter(names::contains).findFirst().orElse(WEIGHTS.getFirst());
@@ -79,14 +79,14 @@ public final class AdapterConverter {
                             ? "Name one of its checkpoint folders."
                             : "Save it with a recent version of its trainer, or name a GGUF file."));
         }
-        AdapterFiles.requireNoOtherWeights(names);
-        var files = new CheckpointFolder(
+        LoraFileClassifier.requireNoOtherWeights(names);
+        var files = new HfCheckpointFolder(
                 folder, names.stream().filter(AdapterConverter::isDescription).toList());
-        var settings = new AdapterSettings(files.json(CONFIG));
+        var settings = new LoraConfig(files.json(CONFIG));
         settings.requirePlain(notes);
         try (var stored = new Safetensors()) {
             stored.open(files.file(weights));
-            var tensors = new AdapterTensors(stored.tensors(), settings, model, notes);
+            var tensors = new LoraTensorMapper(stored.tensors(), settings, model, notes);
             var keys = new LinkedHashMap<String, MetadataValue>();
             keys.put("general.architecture", new MetadataValue.Text(model.architecture()));
             keys.put("general.type", new MetadataValue.Text("adapter"));
@@ -94,10 +94,10 @@ public final class AdapterConverter {
             keys.put(Overlay.LORA_ALPHA, new MetadataValue.Float32(0));
             Gguf _ =
                     Overlay.merge(model, GgufWriter.write(keys, tensors.infos()).gguf());
-            var beside = new AdapterFiles(files, model, notes);
+            var beside = new LoraFileClassifier(files, model, notes);
             beside.keys().forEach((key, value) -> keys.put(Overlay.OF_MODEL + key, value));
             beside.tellOfOthers(names.stream()
-                    .filter(name -> !name.equals(weights) && !name.equals(CheckpointFiles.NAMED_TEMPLATES))
+                    .filter(name -> !name.equals(weights) && !name.equals(HfFileSelector.NAMED_TEMPLATES))
                     .toList());
             new ModelWriter(GgufWriter.write(keys, tensors.infos()).gguf(), FileType.F32, true)
                     .write(out, tensors::read, 1, _ -> {});

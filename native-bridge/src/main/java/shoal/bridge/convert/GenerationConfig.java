@@ -11,8 +11,8 @@ import shoal.codec.wire.SamplingValues.Setting;
 final class GenerationConfig {
     private GenerationConfig() {}
 
-    static SequencedMap<String, MetadataValue> sampling(CheckpointFolder folder) throws IOException {
-        JsonValue config = folder.json(CheckpointFiles.GENERATION_CONFIG);
+    static SequencedMap<String, MetadataValue> sampling(HfCheckpointFolder folder) throws IOException {
+        JsonValue config = folder.json(HfFileSelector.GENERATION_CONFIG);
         var keys = new LinkedHashMap<String, MetadataValue>();
         for (Setting setting : Setting.values()) {
             float value = (float)
@@ -40,8 +40,8 @@ final class GenerationConfig {
     }
 
     /** The tokens that the publisher bans. */
-    static Map<String, MetadataValue> suppressed(CheckpointFolder folder) throws IOException {
-        int[] ids = folder.json(CheckpointFiles.GENERATION_CONFIG).get("suppress_tokens").elements().stream()
+    static Map<String, MetadataValue> suppressed(HfCheckpointFolder folder) throws IOException {
+        int[] ids = folder.json(HfFileSelector.GENERATION_CONFIG).get("suppress_tokens").elements().stream()
                 .mapToInt(id -> id.integer(0, Integer.MAX_VALUE))
                 .toArray();
         return ids.length == 0 ? Map.of() : Map.of("tokenizer.ggml.suppress_tokens", MetadataValue.Array.ofInts(ids));

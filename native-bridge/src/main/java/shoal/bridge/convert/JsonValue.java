@@ -180,7 +180,7 @@ final class JsonValue {
     /** The refusal of a valid value that Shoal would compute differently from the publisher. */
     MalformedException unsupported(String supported) {
         return new MalformedException(
-                path() + " is " + this + "; the converter supports " + supported + "." + CheckpointFiles.USE_GGUF);
+                path() + " is " + this + "; the converter supports " + supported + "." + HfFileSelector.USE_GGUF);
     }
 
     private void requireObject() {

@@ -58,7 +58,7 @@ public final class ModelConverter {
 
     /** Whether the converter may read a file, by its path in the model's folder. */
     public static boolean mayRead(String path) {
-        return !path.contains("/") || path.equals(CheckpointFiles.POOLING) || CheckpointFiles.isNamedTemplate(path);
+        return !path.contains("/") || path.equals(HfFileSelector.POOLING) || HfFileSelector.isNamedTemplate(path);
     }
 
     /** Selects the small files that the converter reads, from the names of all files of a folder or repository. */
@@ -68,8 +68,8 @@ public final class ModelConverter {
 
     /** Those that an earlier version read. */
     public static List<String> descriptionFiles(Collection<String> names, int version) {
-        return CheckpointFiles.description(names).stream()
-                .filter(name -> version > FIRST_VERSION || !CheckpointFiles.isNamedTemplate(name))
+        return HfFileSelector.description(names).stream()
+                .filter(name -> version > FIRST_VERSION || !HfFileSelector.isNamedTemplate(name))
                 .toList();
     }
 
@@ -81,7 +81,7 @@ public final class ModelConverter {
 
     /** Whether this version writes more than an earlier one did. It reads generation_config.json. */
     public static boolean addsTo(int version, Path folder, Collection<String> names) throws IOException {
-        var files = new CheckpointFolder(folder, descriptionFiles(names));
+        var files = new HfCheckpointFolder(folder, descriptionFiles(names));
         return !GenerationConfig.suppressed(files).isEmpty()
                 || version == FIRST_VERSION
                         && (!files.namedTemplates().isEmpty()
@@ -91,7 +91,7 @@ public final class ModelConverter {
     /** What to tell the user of an adapter that lies beside the weights, which may have it merged in or not; null if there is none. */
     public static @Nullable String adapterNote(Collection<String> names) {
         return names.stream()
-                .filter(CheckpointFiles::isAdapter)
+                .filter(HfFileSelector::isAdapter)
                 .findFirst()
                 .map(
                         name -> "the LoRA adapter " + name
@@ -101,9 +101,9 @@ public final class ModelConverter {
 
     /** Checks the {@link #descriptionFiles} in the folder, and returns the names of the safetensors files that are needed. */
     public static List<String> weightFiles(Path folder, Collection<String> names) throws IOException {
-        var files = new CheckpointFolder(folder, descriptionFiles(names));
-        Checkpoint.read(files).metadata();
-        return CheckpointFiles.weights(files, names);
+        var files = new HfCheckpointFolder(folder, descriptionFiles(names));
+        HfCheckpoint.read(files).metadata();
+        return HfFileSelector.weights(files, names);
     }
 
     /**
@@ -157,18 +157,18 @@ public final class ModelConverter {
         if (type != null && !types().contains(type)) {
             throw new MalformedException("converting to " + type + " is not supported. Choose one of " + types() + ".");
         }
-        List<String> names = CheckpointFolder.list(folder);
+        List<String> names = HfCheckpointFolder.list(folder);
         List<String> description = descriptionFiles(names, version);
-        var files = new CheckpointFolder(folder, description);
-        Checkpoint checkpoint = Checkpoint.read(files);
-        List<String> weights = CheckpointFiles.weights(files, names);
+        var files = new HfCheckpointFolder(folder, description);
+        HfCheckpoint checkpoint = HfCheckpoint.read(files);
+        List<String> weights = HfFileSelector.weights(files, names);
         files.requireNotAmong(out, description);
         files.requireNotAmong(out, weights);
         try (var stored = new Safetensors()) {
             for (String name : weights) {
                 stored.open(files.file(name));
             }
-            CheckpointTensors tensors = checkpoint.tensors(stored);
+            HfTensorMapper tensors = checkpoint.tensors(stored);
             ModelWriter writer = writer(files, checkpoint, tensors, type, version);
             long total = writer.sizeBytes();
             int threads = Runtime.getRuntime().availableProcessors();
@@ -183,10 +183,10 @@ public final class ModelConverter {
     /** Lays out the file that {@link #convert} would write, from the folder's {@link #descriptionFiles} and the weights' headers. */
     public static ModelWriter layout(Path folder, Collection<String> names, Weights weights, @Nullable FileType type)
             throws IOException {
-        var files = new CheckpointFolder(folder, descriptionFiles(names));
-        Checkpoint checkpoint = Checkpoint.read(files);
+        var files = new HfCheckpointFolder(folder, descriptionFiles(names));
+        HfCheckpoint checkpoint = HfCheckpoint.read(files);
         try (var stored = new Safetensors()) {
-            for (String name : CheckpointFiles.weights(files, names)) {
+            for (String name : HfFileSelector.weights(files, names)) {
                 stored.add(
                         name,
                         weights.size(name),
@@ -198,9 +198,9 @@ public final class ModelConverter {
     }
 
     private static ModelWriter writer(
-            CheckpointFolder files,
-            Checkpoint checkpoint,
-            CheckpointTensors tensors,
+            HfCheckpointFolder files,
+            HfCheckpoint checkpoint,
+            HfTensorMapper tensors,
             @Nullable FileType type,
             int version)
             throws IOException {

@@ -6,7 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.convert.CheckpointTensors.Transform;
+import shoal.bridge.convert.HfTensorMapper.Transform;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.ModelWriter;
 import shoal.bridge.model.arch.CheckpointFamily;
@@ -33,9 +33,9 @@ public final class ProjectorConverter {
     private final int projected;
 
     /** The defaults are those of transformers. */
-    private ProjectorConverter(CheckpointConfig config) {
+    private ProjectorConverter(HfConfigConverter config) {
         vision = config.root().get("vision_config");
-        CheckpointConfig.requireActivation(vision, "gelu_pytorch_tanh", "the vision encoder");
+        HfConfigConverter.requireActivation(vision, "gelu_pytorch_tanh", "the vision encoder");
         hidden = vision.get("hidden_size").integer(1, 1 << 13, 1152);
         inner = vision.get("intermediate_size").integer(1, 1 << 16, 3072);
         layers = vision.get("num_hidden_layers").integer(1, 100, 12);
@@ -51,18 +51,18 @@ public final class ProjectorConverter {
      * @param type of the model. With any quantised one the projector gets Q8_0, and with null the publisher's precision
      */
     public static boolean convert(Path folder, Path out, @Nullable FileType type) throws IOException {
-        List<String> names = CheckpointFolder.list(folder);
-        var files = new CheckpointFolder(folder, ModelConverter.descriptionFiles(names));
-        if (!(Checkpoint.read(files) instanceof DecoderCheckpoint(CheckpointFolder _, CheckpointConfig config))
+        List<String> names = HfCheckpointFolder.list(folder);
+        var files = new HfCheckpointFolder(folder, ModelConverter.descriptionFiles(names));
+        if (!(HfCheckpoint.read(files) instanceof DecoderHfCheckpoint(HfCheckpointFolder _, HfConfigConverter config))
                 || !config.family().has(CheckpointFamily.Trait.IDEFICS_VISION)) {
             return false;
         }
         var converter = new ProjectorConverter(config);
         try (var stored = new Safetensors()) {
-            for (String name : CheckpointFiles.weights(files, names)) {
+            for (String name : HfFileSelector.weights(files, names)) {
                 stored.open(files.file(name));
             }
-            CheckpointTensors tensors = converter.tensors(stored);
+            HfTensorMapper tensors = converter.tensors(stored);
             FileType written =
                     type == null ? tensors.precision() : type.most().blockValues() > 1 ? FileType.Q8_0 : type;
             new ModelWriter(
@@ -82,7 +82,7 @@ public final class ProjectorConverter {
         all.put("clip.projector_type", new MetadataValue.Text("idefics3"));
         all.put("clip.has_vision_encoder", new MetadataValue.Bool(true));
         all.put("clip.use_gelu", new MetadataValue.Bool(true));
-        var keys = new ArchitectureKeys("clip.vision", all);
+        var keys = new GgufArchitectureMetadata("clip.vision", all);
         keys.putInt("image_size", side);
         keys.putInt("preproc_image_size", TILES * side);
         keys.putInt("patch_size", patch);
@@ -100,8 +100,8 @@ public final class ProjectorConverter {
         return all;
     }
 
-    private CheckpointTensors tensors(Safetensors stored) {
-        var tensors = new CheckpointTensors(stored, name -> PARTS.stream().noneMatch(name::startsWith), 0, List.of());
+    private HfTensorMapper tensors(Safetensors stored) {
+        var tensors = new HfTensorMapper(stored, name -> PARTS.stream().noneMatch(name::startsWith), 0, List.of());
         String embeddings = "vision_model.embeddings.";
         tensors.claimWeight("v.patch_embd", embeddings + "patch_embedding", hidden, COLOURS, patch, patch);
         tensors.claim("v.patch_embd.bias", embeddings + "patch_embedding.bias", Transform.NONE, hidden);
@@ -131,7 +131,7 @@ public final class ProjectorConverter {
         return tensors;
     }
 
-    private void claimNorm(CheckpointTensors tensors, String to, String from) {
+    private void claimNorm(HfTensorMapper tensors, String to, String from) {
         tensors.claimWeight(to, from, hidden);
         tensors.claim(to + ".bias", from + ".bias", Transform.NONE, hidden);
     }

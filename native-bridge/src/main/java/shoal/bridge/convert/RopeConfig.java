@@ -48,7 +48,7 @@ final class RopeConfig {
         }
     }
 
-    void writeTo(ArchitectureKeys keys) {
+    void writeTo(GgufArchitectureMetadata keys) {
         keys.putFloat("rope.freq_base", base);
         switch (type.text("default")) {
             // Dynamic scaling starts only beyond the context length, and llama3 scaling is a tensor.
@@ -62,7 +62,7 @@ final class RopeConfig {
         }
     }
 
-    private void writeYarn(ArchitectureKeys keys) {
+    private void writeYarn(GgufArchitectureMetadata keys) {
         if (!parameters.get("truncate").flag(true)
                 || parameters.get("mscale_all_dim").isPresent()) {
             throw parameters.unsupported("YaRN without truncate and mscale_all_dim");

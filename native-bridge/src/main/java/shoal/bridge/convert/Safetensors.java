@@ -47,7 +47,7 @@ final class Safetensors implements AutoCloseable {
             GgmlType type = FLOATS.get(dtype);
             if (type == null) {
                 throw new MalformedException(file + ": tensor " + name + " is " + dtype
-                        + "; the converter reads BF16, F16 and F32." + CheckpointFiles.USE_ORIGINAL);
+                        + "; the converter reads BF16, F16 and F32." + HfFileSelector.USE_ORIGINAL);
             }
             return type;
         }

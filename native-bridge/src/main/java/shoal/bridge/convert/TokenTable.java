@@ -57,7 +57,7 @@ final class TokenTable {
         }
         if (texts[id] != null) {
             throw new MalformedException(
-                    "the tokenizer gives the id " + id + " to two tokens." + CheckpointFiles.USE_GGUF);
+                    "the tokenizer gives the id " + id + " to two tokens." + HfFileSelector.USE_GGUF);
         }
         set(id, text, type);
     }
@@ -76,7 +76,7 @@ final class TokenTable {
     void add(int id, String text, boolean special, int flags) {
         if (text.length() > AddedToken.MAX_LENGTH) {
             throw new MalformedException("added token " + id + " has " + text.length() + " characters, the limit is "
-                    + AddedToken.MAX_LENGTH + "." + CheckpointFiles.USE_GGUF);
+                    + AddedToken.MAX_LENGTH + "." + HfFileSelector.USE_GGUF);
         }
         if (id >= size() || text.isEmpty() || added.containsKey(id)) {
             return;

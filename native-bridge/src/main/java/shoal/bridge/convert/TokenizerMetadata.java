@@ -17,7 +17,7 @@ import shoal.codec.gguf.MetadataValue;
 final class TokenizerMetadata {
     private static final int NONE = -1;
 
-    private final CheckpointFolder folder;
+    private final HfCheckpointFolder folder;
     private final Function<String, JsonValue> config;
     private final JsonValue settings;
     private final JsonValue specialTokens;
@@ -28,39 +28,39 @@ final class TokenizerMetadata {
     /** The ids that the tokenizer puts before and after a text, or NONE. */
     private record Framing(int before, int after) {}
 
-    private TokenizerMetadata(CheckpointFolder folder, int size, Function<String, JsonValue> config)
+    private TokenizerMetadata(HfCheckpointFolder folder, int size, Function<String, JsonValue> config)
             throws IOException {
         this.folder = folder;
         this.config = config;
-        settings = folder.json(CheckpointFiles.TOKENIZER_CONFIG);
-        specialTokens = folder.json(CheckpointFiles.SPECIAL_TOKENS);
+        settings = folder.json(HfFileSelector.TOKENIZER_CONFIG);
+        specialTokens = folder.json(HfFileSelector.SPECIAL_TOKENS);
         tokens = new TokenTable(size);
     }
 
     /** @param config finds a setting of config.json */
     static SequencedMap<String, MetadataValue> read(
-            CheckpointFolder folder, int size, Function<String, JsonValue> config) throws IOException {
+            HfCheckpointFolder folder, int size, Function<String, JsonValue> config) throws IOException {
         var metadata = new TokenizerMetadata(folder, size, config);
-        if (folder.has(CheckpointFiles.TOKENIZER_JSON)) {
+        if (folder.has(HfFileSelector.TOKENIZER_JSON)) {
             metadata.readTokenizerJson();
-        } else if (folder.has(CheckpointFiles.TOKENIZER_MODEL)) {
+        } else if (folder.has(HfFileSelector.TOKENIZER_MODEL)) {
             metadata.readSentencePiece();
-        } else if (folder.has(CheckpointFiles.VOCAB) && folder.has(CheckpointFiles.MERGES)) {
+        } else if (folder.has(HfFileSelector.VOCAB) && folder.has(HfFileSelector.MERGES)) {
             metadata.readVocabAndMerges();
         } else {
             throw new MalformedException(
                     "there is no tokenizer.json and no tokenizer.model. Copy the tokenizer files from the model or its base model.");
         }
-        ChatTemplates.convert(folder, metadata.settings, metadata.keys);
+        ChatTemplateFinder.convert(folder, metadata.settings, metadata.keys);
         return metadata.keys;
     }
 
     private void readTokenizerJson() throws IOException {
-        JsonValue tokenizer = folder.json(CheckpointFiles.TOKENIZER_JSON);
+        JsonValue tokenizer = folder.json(HfFileSelector.TOKENIZER_JSON);
         JsonValue model = tokenizer.get("model");
-        BpeModel.requireSupported(model);
-        TextPipeline pipeline = TextPipeline.of(tokenizer);
-        BpeModel.convert(model.get("vocab"), BpeModel.merges(model), pipeline, tokens, keys);
+        BpeVocabularyConverter.requireSupported(model);
+        TokenizerJsonPreprocessing pipeline = TokenizerJsonPreprocessing.of(tokenizer);
+        BpeVocabularyConverter.convert(model.get("vocab"), BpeVocabularyConverter.merges(model), pipeline, tokens, keys);
         for (JsonValue entry : tokenizer.get("added_tokens").elements()) {
             tokens.add(entry.get("id").integer(0, Integer.MAX_VALUE), entry);
         }
@@ -69,7 +69,7 @@ final class TokenizerMetadata {
     }
 
     private void readSentencePiece() throws IOException {
-        var model = new SentencePieceModel(folder.bytes(CheckpointFiles.TOKENIZER_MODEL));
+        var model = new SentencePieceConverter(folder.bytes(HfFileSelector.TOKENIZER_MODEL));
         model.convert(tokens, keys);
         addConfiguredTokens();
         model.addSymbols(tokens);
@@ -78,13 +78,13 @@ final class TokenizerMetadata {
     }
 
     private void readVocabAndMerges() throws IOException {
-        TextPipeline pipeline = TextPipeline.ofClass(settings);
-        List<String> merges = folder.text(CheckpointFiles.MERGES)
+        TokenizerJsonPreprocessing pipeline = TokenizerJsonPreprocessing.ofClass(settings);
+        List<String> merges = folder.text(HfFileSelector.MERGES)
                 .lines()
                 .map(String::strip)
                 .filter(line -> !line.isEmpty() && !line.startsWith("#version:"))
                 .toList();
-        BpeModel.convert(folder.json(CheckpointFiles.VOCAB), merges, pipeline, tokens, keys);
+        BpeVocabularyConverter.convert(folder.json(HfFileSelector.VOCAB), merges, pipeline, tokens, keys);
         addConfiguredTokens();
         finish(pipeline, configuredFraming(false));
     }
@@ -97,7 +97,7 @@ final class TokenizerMetadata {
             }
             tokens.add(Integer.parseInt(id), byId.get(id));
         }
-        JsonValue byText = folder.json(CheckpointFiles.ADDED_TOKENS);
+        JsonValue byText = folder.json(HfFileSelector.ADDED_TOKENS);
         for (String text : byText.keys()) {
             tokens.add(byText.get(text).integer(0, Integer.MAX_VALUE), text, false, 0);
         }
@@ -112,8 +112,8 @@ final class TokenizerMetadata {
     private Framing postProcessorFraming(JsonValue postProcessor) {
         List<Integer> before = new ArrayList<>();
         List<Integer> after = new ArrayList<>();
-        for (JsonValue step : TextPipeline.steps(postProcessor, "processors")) {
-            if (!TextPipeline.is(step, "TemplateProcessing") && !TextPipeline.is(step, "ByteLevel")) {
+        for (JsonValue step : TokenizerJsonPreprocessing.steps(postProcessor, "processors")) {
+            if (!TokenizerJsonPreprocessing.is(step, "TemplateProcessing") && !TokenizerJsonPreprocessing.is(step, "ByteLevel")) {
                 throw step.get("type").unsupported("TemplateProcessing and ByteLevel");
             }
             List<Integer> side = before;
@@ -135,7 +135,7 @@ final class TokenizerMetadata {
         return new Framing(before.isEmpty() ? NONE : before.getFirst(), after.isEmpty() ? NONE : after.getFirst());
     }
 
-    private void finish(TextPipeline pipeline, Framing framing) throws IOException {
+    private void finish(TokenizerJsonPreprocessing pipeline, Framing framing) throws IOException {
         tokens.writeTo(keys);
         keys.put("tokenizer.ggml.pre", new MetadataValue.Text(pipeline.pre()));
         keys.put("tokenizer.ggml.add_space_prefix", new MetadataValue.Bool(pipeline.addsSpacePrefix()));
@@ -145,7 +145,7 @@ final class TokenizerMetadata {
         putId("eos", framing.after != NONE ? framing.after : specialId("eos"));
         putId("unknown", specialId("unk"));
         putId("padding", specialId("pad"));
-        JsonValue listed = folder.json(CheckpointFiles.GENERATION_CONFIG)
+        JsonValue listed = folder.json(HfFileSelector.GENERATION_CONFIG)
                 .get("eos_token_id")
                 .or(config.apply("eos_token_id"));
         int[] ends = IntStream.concat(ids(listed), IntStream.of(specialId("eos")))

@@ -30,7 +30,7 @@ import shoal.codec.audit.HashChain;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.SamplingState;
 
@@ -93,7 +93,7 @@ public final class Recomputation implements AutoCloseable {
 
     /** Whether these kernels get the very bits of a stage that was set up so. */
     public static boolean canRepeat(StageSetup setup) {
-        return setup.order().equals(CorrectedOrder.marked(SumOrder.NAME, CorrectedOrder.isMarked(setup.order())));
+        return setup.order().equals(CorrectedModelMark.marked(SumOrder.NAME, CorrectedModelMark.isMarked(setup.order())));
     }
 
     /** Opens the layers as the stage had them. The kernels must keep {@link SumOrder}. */
@@ -103,7 +103,7 @@ public final class Recomputation implements AutoCloseable {
                 file,
                 setup.layers(),
                 StageSettings.of(kernels, setup.contextLength(), CacheFormat.of(setup.cache())),
-                CorrectedOrder.isMarked(setup.order()) ? Corrections.of(file.header()) : Corrections.NONE);
+                CorrectedModelMark.isMarked(setup.order()) ? Corrections.of(file.header()) : Corrections.NONE);
     }
 
     public int length() {

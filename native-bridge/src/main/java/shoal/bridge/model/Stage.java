@@ -417,7 +417,7 @@ public final class Stage implements AutoCloseable {
                     "the input of layers " + range + " is not finite; check the machine that sent it");
         }
         var computed = new LayerRange(range.first(), range.first() + layers - 1);
-        String damage = WeightCheck.findDamage(source, computed);
+        String damage = NanWeightCheck.findDamage(source, computed);
         if (damage != null) {
             return new MalformedException(damage);
         }

@@ -56,7 +56,7 @@ class AdapterConverterTest {
     /** Only its folder is used. */
     private TinyCheckpoint savedByPeft(String name) throws IOException {
         var adapter = new TinyCheckpoint(temp, "llama");
-        for (String file : CheckpointFolder.list(adapter.folder)) {
+        for (String file : HfCheckpointFolder.list(adapter.folder)) {
             Files.delete(adapter.folder.resolve(file));
         }
         for (String file : AdapterConverter.FILES) {

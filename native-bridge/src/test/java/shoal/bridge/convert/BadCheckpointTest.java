@@ -81,7 +81,7 @@ class BadCheckpointTest {
         checkpoint = new TinyCheckpoint(temp, "gemma3");
         checkpoint.useTokenizer("qwen");
         checkpoint.set(file + ".json", members);
-        List<String> names = CheckpointFolder.list(checkpoint.folder);
+        List<String> names = HfCheckpointFolder.list(checkpoint.folder);
         Files.delete(checkpoint.folder.resolve("model.safetensors"));
         assertCause(
                 cause,
@@ -215,7 +215,7 @@ class BadCheckpointTest {
 
     private void assertRefused(String cause) throws IOException {
         assertCause(cause, assertThrows(MalformedException.class, () -> checkpoint.convert(FileType.F16)));
-        assertEquals(List.of(), CheckpointFolder.list(checkpoint.out.getParent()));
+        assertEquals(List.of(), HfCheckpointFolder.list(checkpoint.out.getParent()));
     }
 
     private static void assertCause(String cause, Exception refusal) {

@@ -189,7 +189,7 @@ class ModelConverterTest {
                 List.of("consolidated.safetensors", "pytorch_model.bin", "modeling.py", "adapter_config.json")) {
             checkpoint.write(other, "never read");
         }
-        for (String name : CheckpointFolder.list(checkpoint.folder)) {
+        for (String name : HfCheckpointFolder.list(checkpoint.folder)) {
             Path file = checkpoint.folder.resolve(name);
             Files.createSymbolicLink(file, Files.move(file, temp.resolve("blob" + name.hashCode())));
         }
@@ -201,7 +201,7 @@ class ModelConverterTest {
         var checkpoint = new TinyCheckpoint(temp, "gemma3-vision");
         checkpoint.useTokenizer("gemma");
         checkpoint.shard(name -> name.contains("vision_tower"));
-        List<String> names = CheckpointFolder.list(checkpoint.folder);
+        List<String> names = HfCheckpointFolder.list(checkpoint.folder);
         Path download = Files.createDirectory(temp.resolve("download"));
         assertEquals(
                 List.of("config.json", "tokenizer.json", "model.safetensors.index.json"),
@@ -249,6 +249,6 @@ class ModelConverterTest {
             Thread.interrupted();
         }
         assertEquals("old", Files.readString(checkpoint.out));
-        assertEquals(List.of("model.gguf"), CheckpointFolder.list(checkpoint.out.getParent()));
+        assertEquals(List.of("model.gguf"), HfCheckpointFolder.list(checkpoint.out.getParent()));
     }
 }

@@ -14,7 +14,7 @@ import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.wire.Frame;
 
-/** The messages about KV caches that only peers with {@link shoal.codec.internal.wire.Extension#KV} take. They share the frame of {@link PrefixMessage}. */
+/** The messages about KV caches that only peers with {@link shoal.codec.internal.wire.ProtocolExtension#KV} take. They share the frame of {@link PrefixMessage}. */
 public sealed interface KvMessage {
     int FIRST_NUMBER = 64;
 

@@ -17,8 +17,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvCacheDirectory;
 import shoal.codec.internal.prefix.KvTransferPlanner;
-import shoal.codec.internal.wire.CorrectedOrder;
-import shoal.codec.internal.wire.Int8Order;
+import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineEffect;
@@ -91,8 +91,8 @@ public final class KvTransferScheduler implements KvMover {
                 ? List.of(
                         Provenance.of(own.order()).exact()
                                 ? own.order()
-                                : CorrectedOrder.foreign(network.cpuOrder(), own.order(), false),
-                        CorrectedOrder.foreign(Provenance.ANY_INEXACT, own.order(), Int8Order.isMarked(own.order())))
+                                : CorrectedModelMark.foreign(network.cpuOrder(), own.order(), false),
+                        CorrectedModelMark.foreign(Provenance.ANY_INEXACT, own.order(), Int8CacheMark.isMarked(own.order())))
                 : List.of(own.order());
         var queries = new ArrayList<KvCacheDirectory.Query>();
         orders.forEach(order ->

@@ -108,11 +108,11 @@ public final class Sampler {
             throw new IllegalArgumentException("sampling at position " + position + " needs all tokens before it, only "
                     + history.size() + " are known");
         }
-        var blocks = new LogitBlocks(logits, threads);
+        var blocks = new LogitBlockMaxima(logits, threads);
         int best = blocks.best();
         float[] changed = changed(logits, history);
         Choice choice = choose(
-                changed == logits ? blocks : new LogitBlocks(changed, threads), position, state, Draw.TOKEN, Draw.XTC);
+                changed == logits ? blocks : new LogitBlockMaxima(changed, threads), position, state, Draw.TOKEN, Draw.XTC);
         if (grammar != null) {
             grammar.goTo(history.toArray(), history.promptSize());
             if (choice.id() < 0 || !grammar.allows(choice.id())) {
@@ -130,7 +130,7 @@ public final class Sampler {
                             "no token of this vocabulary fits the grammar behind the text so far; change the grammar");
                 }
                 choice = choose(
-                        new LogitBlocks(changed, threads), position, state, Draw.TOKEN_IN_GRAMMAR, Draw.XTC_IN_GRAMMAR);
+                        new LogitBlockMaxima(changed, threads), position, state, Draw.TOKEN_IN_GRAMMAR, Draw.XTC_IN_GRAMMAR);
             }
         }
         if (choice.id() < 0) {
@@ -165,7 +165,7 @@ public final class Sampler {
      * @param top as many as {@link #deciding} says, or the whole vocabulary if that has fewer
      */
     public SampledToken sample(TopLogits top, int position, SamplingState state) {
-        Choice choice = choose(new LogitBlocks(top.logits(), threads), position, state, Draw.TOKEN, Draw.XTC);
+        Choice choice = choose(new LogitBlockMaxima(top.logits(), threads), position, state, Draw.TOKEN, Draw.XTC);
         float logit = top.logits()[choice.id()];
         double logprob = (double) logit - top.logits()[0] - StrictMath.log(top.sum());
         return new SampledToken(top.ids()[choice.id()], (float) logprob, List.of(), choice.next());
@@ -215,7 +215,7 @@ public final class Sampler {
 
     // ---------------------------------------------------------------------------------------------- the chain
 
-    private Choice choose(LogitBlocks logits, int position, SamplingState state, Draw token, Draw xtc) {
+    private Choice choose(LogitBlockMaxima logits, int position, SamplingState state, Draw token, Draw xtc) {
         Sampling.Mirostat mirostat = sampling.mirostat();
         boolean mayDropTheBest = mirostat == null && (sampling.xtc().isOn() || sampling.typicalP() < 1);
         if (sampling.temperature() == 0 && !mayDropTheBest) {
@@ -246,7 +246,7 @@ public final class Sampler {
         return new Choice(candidates.idOf(draw(candidates, position, token)), state);
     }
 
-    private Choice greedy(LogitBlocks row, SamplingState state) {
+    private Choice greedy(LogitBlockMaxima row, SamplingState state) {
         int highest = row.best();
         int best = row.logits[highest] == Float.NEGATIVE_INFINITY ? -1 : highest;
         Sampling.Mirostat mirostat = sampling.mirostat();
@@ -383,7 +383,7 @@ public final class Sampler {
 
     // ------------------------------------------------------------------------------------- what the model says
 
-    private List<TokenLogprob> top(LogitBlocks row, int best, double logSum) {
+    private List<TokenLogprob> top(LogitBlockMaxima row, int best, double logSum) {
         if (sampling.logprobs() == 0) {
             return List.of();
         }

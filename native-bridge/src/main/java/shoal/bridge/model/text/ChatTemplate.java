@@ -116,9 +116,9 @@ public final class ChatTemplate {
     /** Rewrites messages as programs send them into the form that this template reads, with these tools and variables. */
     public List<?> adapt(List<?> messages, @Nullable List<?> tools, Map<String, ? extends @Nullable Object> extra) {
         ChatTemplate chosen = forTools(tools);
-        List<?> probeTools = tools == null || tools.isEmpty() ? tools : TemplateProbe.TOOLS;
+        List<?> probeTools = tools == null || tools.isEmpty() ? tools : ChatTemplateProbe.TOOLS;
         LocalDateTime anyTime = LocalDateTime.of(2025, 1, 1, 0, 0);
-        return new MessageAdapter(new TemplateProbe(
+        return new ChatMessageAdapter(new ChatTemplateProbe(
                         probe -> chosen.renderWithKnownEffort(probe, probeTools, true, extra, anyTime)))
                 .adapt(messages);
     }

@@ -33,16 +33,16 @@ final class ReservedTokens {
         try {
             prompt = template.prompt(
                     List.of(
-                            TemplateProbe.message("user", TemplateProbe.FIRST),
-                            TemplateProbe.message("assistant", TemplateProbe.SECOND),
-                            TemplateProbe.message("user", THIRD)),
+                            ChatTemplateProbe.message("user", ChatTemplateProbe.FIRST),
+                            ChatTemplateProbe.message("assistant", ChatTemplateProbe.SECOND),
+                            ChatTemplateProbe.message("user", THIRD)),
                     null,
                     Map.of());
         } catch (TemplateException needsOtherInput) {
             return;
         }
-        int question = prompt.indexOf(TemplateProbe.FIRST);
-        int answer = prompt.indexOf(TemplateProbe.SECOND, question);
+        int question = prompt.indexOf(ChatTemplateProbe.FIRST);
+        int answer = prompt.indexOf(ChatTemplateProbe.SECOND, question);
         int next = prompt.indexOf(THIRD, answer);
         if (question >= 0 && answer >= 0 && next >= 0) {
             markers(prompt.substring(question, answer)).limit(1).forEach(this::add);

@@ -13,11 +13,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Arranges the calls and results of one conversation as a template demands them. */
 final class ToolMessageArranger {
-    private final TemplateProbe probe;
+    private final ChatTemplateProbe probe;
     private final Map<Object, Object> namesById = new HashMap<>();
     private final Map<Object, String> shortIds = new HashMap<>();
 
-    ToolMessageArranger(TemplateProbe probe) {
+    ToolMessageArranger(ChatTemplateProbe probe) {
         this.probe = probe;
     }
 
@@ -31,7 +31,7 @@ final class ToolMessageArranger {
                     && !arranged.isEmpty()
                     && isResult(arranged.getLast())
                     && probe.needsAnswerAfterResult()) {
-                arranged.add(TemplateProbe.message("assistant", ""));
+                arranged.add(ChatTemplateProbe.message("assistant", ""));
             }
             if (message.get("tool_calls") instanceof List<?> calls && calls.size() > 1 && probe.needsSingleCalls()) {
                 int firstResult = at;
@@ -64,7 +64,7 @@ final class ToolMessageArranger {
         if (fields.get("function") instanceof Map<?, ?> function && function.get("name") instanceof String name) {
             namesById.put(id, name);
         }
-        Map<String, @Nullable Object> call = MessageAdapter.withoutNulls(fields);
+        Map<String, @Nullable Object> call = ChatMessageAdapter.withoutNulls(fields);
         call.put("id", accepted(id));
         return call;
     }
@@ -85,7 +85,7 @@ final class ToolMessageArranger {
                         .add(result));
         List<Map<String, @Nullable Object>> turns = new ArrayList<>();
         for (Object call : calls) {
-            Map<String, @Nullable Object> single = turns.isEmpty() ? message : TemplateProbe.message("assistant", "");
+            Map<String, @Nullable Object> single = turns.isEmpty() ? message : ChatTemplateProbe.message("assistant", "");
             single.put("tool_calls", Collections.singletonList(call));
             turns.add(single);
             var own = call instanceof Map<?, ?> fields ? waiting.get(String.valueOf(fields.get("id"))) : null;

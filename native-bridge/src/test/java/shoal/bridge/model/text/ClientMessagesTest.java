@@ -84,7 +84,7 @@ class ClientMessagesTest {
                 var plain = new Published(name, template, variables, null);
                 PUBLISHED.add(
                         plain.raw(user("Hi")).startsWith("failed")
-                                ? new Published(name, template, variables, TemplateProbe.TOOLS)
+                                ? new Published(name, template, variables, ChatTemplateProbe.TOOLS)
                                 : plain);
             }
         }
@@ -92,19 +92,19 @@ class ClientMessagesTest {
     }
 
     private static Object user(Object content) {
-        return TemplateProbe.message("user", content);
+        return ChatTemplateProbe.message("user", content);
     }
 
     private static Object system(Object content) {
-        return TemplateProbe.message("system", content);
+        return ChatTemplateProbe.message("system", content);
     }
 
     private static Object assistant(Object content) {
-        return TemplateProbe.message("assistant", content);
+        return ChatTemplateProbe.message("assistant", content);
     }
 
     private static Object[] toolTurn(@Nullable String content, Object arguments, Object result) {
-        var call = TemplateProbe.message("assistant", content);
+        var call = ChatTemplateProbe.message("assistant", content);
         var function = new TreeMap<>(Map.of("name", "probe", "arguments", arguments));
         call.put("tool_calls", List.of(Map.of("id", "call12345", "type", "function", "function", function)));
         return new Object[] {
@@ -123,7 +123,7 @@ class ClientMessagesTest {
     @ParameterizedTest
     @MethodSource("published")
     void noInstructionOrPartIsLost(Published each) {
-        Object developer = TemplateProbe.message("developer", "Sys2");
+        Object developer = ChatTemplateProbe.message("developer", "Sys2");
         assertEquals(each.prompt(system("Sys2"), user("Q1")), each.prompt(developer, user("Q1")));
         assertShows(
                 each.prompt(system("Sys1"), developer, user("Q1"), assistant("A1"), system("Sys3"), user("Q2")),
@@ -136,14 +136,14 @@ class ClientMessagesTest {
         assertShows(each.prompt(user("Q1"), system("Sys1")), "Q1", "Sys1");
 
         String parts = each.prompt(
-                system(TemplateProbe.parts("Sys1", "Sys2")),
-                user(TemplateProbe.parts("Q1", "Q2")),
-                assistant(TemplateProbe.parts("A1", "A2")),
-                user(TemplateProbe.parts("Q3")));
+                system(ChatTemplateProbe.parts("Sys1", "Sys2")),
+                user(ChatTemplateProbe.parts("Q1", "Q2")),
+                assistant(ChatTemplateProbe.parts("A1", "A2")),
+                user(ChatTemplateProbe.parts("Q3")));
         assertShows(parts, "Sys1", "Sys2", "Q1", "Q2", "A1", "A2", "Q3");
         assertFalse(parts.contains("'text'") || parts.contains("\"text\""), parts);
 
-        var nulls = TemplateProbe.message("assistant", null);
+        var nulls = ChatTemplateProbe.message("assistant", null);
         nulls.put("tool_calls", null);
         assertEquals(each.raw(user("Q1"), assistant(""), user("Q2")), each.prompt(user("Q1"), nulls, user("Q2")));
     }
@@ -152,7 +152,7 @@ class ClientMessagesTest {
     void callsAreWrittenByEveryTemplateThatCanWriteThem() throws IOException {
         int writers = 0;
         for (Published plain : published()) {
-            var each = new Published(plain.name, plain.template, plain.variables, TemplateProbe.TOOLS);
+            var each = new Published(plain.name, plain.template, plain.variables, ChatTemplateProbe.TOOLS);
             List<String> forms = Stream.of("", null)
                     .flatMap(content -> Stream.of(ARGUMENTS, Map.of("key", "Oslo"))
                             .map(arguments -> each.raw(toolTurn(content, arguments, "rain"))))
@@ -160,7 +160,7 @@ class ClientMessagesTest {
                     .toList();
             if (!forms.isEmpty()) {
                 writers++;
-                String prompt = each.prompt(toolTurn(null, ARGUMENTS, TemplateProbe.parts("rain")));
+                String prompt = each.prompt(toolTurn(null, ARGUMENTS, ChatTemplateProbe.parts("rain")));
                 assertTrue(forms.contains(prompt), each + ": " + prompt);
                 assertFalse(prompt.contains("\\\"Oslo") || prompt.contains("{'key': 'Oslo"), each + ": " + prompt);
                 assertEquals(prompt, each.prompt(toolTurn("", Map.of("key", "Oslo"), "rain")), each.name);
@@ -188,7 +188,7 @@ class ClientMessagesTest {
                     system(text),
                     user(text),
                     assistant(text.equals("x") ? text : "</s>"),
-                    user(TemplateProbe.parts(text + "</", text.equals("x") ? text : "s>"))
+                    user(ChatTemplateProbe.parts(text + "</", text.equals("x") ? text : "s>"))
                 },
                 text -> toolTurn("", Map.of("key", text), text));
         for (Function<String, Object[]> conversation : conversations) {
@@ -229,7 +229,7 @@ class ClientMessagesTest {
     @Test
     void partsAndSystemTextTakeTheFormThatTheTemplateReads() {
         List<?> messages =
-                List.of(system("Be brief."), user("Hi"), assistant("Yes"), user(TemplateProbe.parts("one", "two")));
+                List.of(system("Be brief."), user("Hi"), assistant("Yes"), user(ChatTemplateProbe.parts("one", "two")));
         assertEquals(
                 "(Be brief.\nHi)(Yes)(one\ntwo)",
                 ChatTemplate.of("{% for m in messages if m.role != 'system' %}({{ m.content }}){% endfor %}")
@@ -246,7 +246,7 @@ class ClientMessagesTest {
                 List.of(), 3, Map.of("tokenizer.chat_template", "plain", "tokenizer.chat_template.tool_use", toolUse)));
         List<?> messages = List.of(user("Hi"));
         assertEquals(
-                "probe", with.apply("{{ tools[0].function.name }}").prompt(messages, TemplateProbe.TOOLS, Map.of()));
+                "probe", with.apply("{{ tools[0].function.name }}").prompt(messages, ChatTemplateProbe.TOOLS, Map.of()));
         assertEquals("plain", with.apply("{% broken").prompt(messages, List.of(), Map.of()));
     }
 

@@ -32,7 +32,7 @@ import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.RequestBurstPacer;
-import shoal.verticles.api.http.RequestBudget;
+import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
@@ -66,7 +66,7 @@ import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.trace.Tracer;
 
 /** The HTTP server of a coordinator or of a machine: it mounts each vendor's routes behind the access checks. */
@@ -91,7 +91,7 @@ public final class ApiVerticle extends VerticleBase {
     private @Nullable PeopleRecord people;
     private @Nullable LocalSwarmRecords book;
     private final InFlightRequests requests = new InFlightRequests();
-    private @Nullable ShardStore store;
+    private @Nullable ModelFileStore store;
     private Supplier<ModelList> listed = () -> new ModelList(List.of());
 
     private final List<Runnable> atStop = new ArrayList<>();
@@ -132,7 +132,7 @@ public final class ApiVerticle extends VerticleBase {
      * @param ofCoordinators the profile of the machine's coordinators at present
      */
     public ApiVerticle inMachine(
-            ShardStore files,
+            ModelFileStore files,
             ServerKeys keys,
             @Nullable URI tracker,
             IntSupplier tlsPort,
@@ -274,7 +274,7 @@ public final class ApiVerticle extends VerticleBase {
         }
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodyParser::requireType);
-        var budget = new RequestBudget(clusterView::user);
+        var budget = new HttpResourceBudget(clusterView::user);
         router.post().handler(budget::reserve);
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodyParser.MAX_WITH_IMAGES));
         router.post().handler(budget::settle);

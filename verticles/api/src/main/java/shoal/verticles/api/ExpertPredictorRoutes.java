@@ -15,7 +15,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.CoordinatorProxyServer;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.ExpertPredictorMessage;
+import shoal.verticles.bus.ExpertPredictorQuery;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -30,10 +30,10 @@ record ExpertPredictorRoutes(ModelRouter models) {
     private Future<?> prefetch(RoutingContext request, ObjectNode body, ModelCard model) {
         return models.here()
                 .require(model)
-                .ask(BusAddresses.ANNOUNCE_PROMPT, new ExpertPredictorMessage.AnnouncePrompt(text(body)))
+                .ask(BusAddresses.ANNOUNCE_PROMPT, new ExpertPredictorQuery.AnnouncePrompt(text(body)))
                 // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
                 .map(told -> CoordinatorProxyServer.asksOnly(request.request()) || isOfPerson(request)
-                        ? new ExpertPredictorMessage.ExpertPredictorReport(
+                        ? new ExpertPredictorQuery.ExpertPredictorReport(
                                 Map.of("paging", told.report().getOrDefault("paging", false)))
                         : told)
                 .onSuccess(told -> write(request, told));
@@ -71,7 +71,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
         }
         return models.here()
                 .require(model)
-                .ask(BusAddresses.GATEKEEPER, new ExpertPredictorMessage.AskExpertPredictor(clusters))
+                .ask(BusAddresses.GATEKEEPER, new ExpertPredictorQuery.AskExpertPredictor(clusters))
                 .onSuccess(told -> write(request, told));
     }
 
@@ -79,7 +79,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
         return Users.isPerson(models.clusterView().user(request));
     }
 
-    private static void write(RoutingContext request, ExpertPredictorMessage.ExpertPredictorReport told) {
+    private static void write(RoutingContext request, ExpertPredictorQuery.ExpertPredictorReport told) {
         JsonResponses.write(request, 200, JsonMapper.shared().valueToTree(told.report()));
     }
 }

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -284,7 +284,7 @@ class KilledTransferIT {
     private long journalled(JsonNode seeded) throws IOException {
         Hash256 hash =
                 Hash256.parse(seeded.path("files").path(0).path("info_hash").asString());
-        try (ShardStore store = ShardStore.open(directory.resolve("out/.shoal"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory.resolve("out/.shoal"), BlockHasher.plain())) {
             return store.find(new shoal.codec.metainfo.InfoHash(hash))
                     .orElseThrow()
                     .heldBytes();

@@ -324,7 +324,7 @@ class LoadingStoryTest {
         for (String what : List.of(
                 "shoal.verticles.coordinator.state.CoordinatorDriver",
                 "shoal.verticles.wake.Sleepers",
-                "shoal.verticles.quic.QuicFrames",
+                "shoal.verticles.quic.QuicFrameStream",
                 "shoal.bridge.model.ModelFile",
                 "shoal.verticles.driver.StateMachineDriver")) {
             counts.put(

@@ -31,7 +31,7 @@ import shoal.verticles.config.JsonText;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.proof.ProofJson;
 import shoal.verticles.store.Rot;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import tools.jackson.databind.JsonNode;
 
 /** A real group of a leader and a helper, under audits. One of the two computes from a damaged file. */
@@ -135,7 +135,7 @@ class AuditedGroupTest {
 
     /** Changes one weight in each Q8_0 block of a matrix. The node has the file mapped, and so computes with it at once. */
     private static void damage(SmallSwarm swarm, String node) throws IOException {
-        ShardStore store = swarm.running(node).store();
+        ModelFileStore store = swarm.running(node).store();
         try (ModelFile model = ModelFile.open(SmallSwarm.MODEL)) {
             var tensor = model.header().tensor("blk.1.ffn_up.weight");
             long first = model.header().fileOffset(tensor);

@@ -59,7 +59,7 @@ class EarlierStoresTest {
         unpack(STORES.resolve(archive));
         assertTrue(archive.endsWith("-" + formats() + ".zip"), archive);
 
-        try (ShardStore store = ShardStore.open(root, BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(root, BlockHasher.plain())) {
             for (SampleStore file : List.of(SampleStore.WHOLE, SampleStore.PINNED)) {
                 assertTrue(store.find(file.metainfo().infoHash()).orElseThrow().isWhole(), file.name());
             }
@@ -73,8 +73,8 @@ class EarlierStoresTest {
         }
         assertEquals(
                 List.of(SampleStore.PINNED.name()),
-                StoreCatalog.open(root, root.resolve("shards")).items().stream()
-                        .filter(StoreCatalog.Item::pinned)
+                OfflineStoreListing.open(root, root.resolve("shards")).items().stream()
+                        .filter(OfflineStoreListing.Item::pinned)
                         .map(item -> item.metainfo().name())
                         .toList());
         assertEquals(

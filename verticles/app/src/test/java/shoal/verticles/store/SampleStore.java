@@ -35,7 +35,7 @@ record SampleStore(String name, int fill) {
         return Metainfo.of(name, tree.finish());
     }
 
-    void fetch(ShardStore store, int... pieces) throws IOException {
+    void fetch(ModelFileStore store, int... pieces) throws IOException {
         byte[] bytes = bytes();
         store.begin(metainfo());
         for (int piece : pieces) {
@@ -46,14 +46,14 @@ record SampleStore(String name, int fill) {
 
     /** @param profile the node's profile that this version ships */
     static void write(Path root, Path profile) throws IOException {
-        try (ShardStore store = ShardStore.open(root, BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(root, BlockHasher.plain())) {
             for (SampleStore file : new SampleStore[] {WHOLE, PINNED}) {
                 file.fetch(store, 0, 1, 2);
                 store.finish(file.metainfo().piecesRoot());
             }
             PARTIAL.fetch(store, 0, 2);
         }
-        StoreCatalog catalog = StoreCatalog.open(root, root.resolve("shards"));
+        OfflineStoreListing catalog = OfflineStoreListing.open(root, root.resolve("shards"));
         catalog.pin(catalog.find(PINNED.name()), true);
         Files.writeString(
                 root.resolve("expected-id"),

@@ -28,7 +28,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.sending.FileResponses;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -43,7 +43,7 @@ public final class FileServerVerticle extends VerticleBase {
     private static final String TORRENT = ".torrent";
     private static final int MAX_FILES = 4096;
 
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final FileResponses responses;
     private final Set<String> origins;
@@ -53,7 +53,7 @@ public final class FileServerVerticle extends VerticleBase {
     private @Nullable HttpServer server;
 
     /** @param port 0 for any free one */
-    public FileServerVerticle(ShardStore store, CommandBus bus, Profile.Upload upload, String host, int port) {
+    public FileServerVerticle(ModelFileStore store, CommandBus bus, Profile.Upload upload, String host, int port) {
         this.store = store;
         this.bus = bus;
         responses = new FileResponses(bus, upload);

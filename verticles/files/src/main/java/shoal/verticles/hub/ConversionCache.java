@@ -45,7 +45,7 @@ final class ConversionCache {
     }
 
     /** @param type null for the publisher's precision */
-    Path converted(SourceFolder folder, @Nullable FileType type) throws IOException {
+    Path converted(ModelSubfolder folder, @Nullable FileType type) throws IOException {
         Path file = place(folder, type, ModelConverter.VERSION);
         int version = newestHere(folder, type);
         Path earlier = place(folder, type, version);
@@ -60,12 +60,12 @@ final class ConversionCache {
     }
 
     /** Where the conversion lies, or would be written. */
-    Path place(SourceFolder folder, @Nullable FileType type) throws IOException {
+    Path place(ModelSubfolder folder, @Nullable FileType type) throws IOException {
         return place(folder, type, newestHere(folder, type));
     }
 
     /** The converter's present version, if there is no conversion. */
-    private int newestHere(SourceFolder folder, @Nullable FileType type) throws IOException {
+    private int newestHere(ModelSubfolder folder, @Nullable FileType type) throws IOException {
         for (int version = ModelConverter.VERSION; version >= ModelConverter.FIRST_VERSION; version--) {
             if (Files.isRegularFile(place(folder, type, version))) {
                 return version;
@@ -74,7 +74,7 @@ final class ConversionCache {
         return ModelConverter.VERSION;
     }
 
-    private Path place(SourceFolder folder, @Nullable FileType type, int version) throws IOException {
+    private Path place(ModelSubfolder folder, @Nullable FileType type, int version) throws IOException {
         return root.resolve(
                 folder.source().cacheName(),
                 kind(type) + "-" + key(folder, version),
@@ -82,7 +82,7 @@ final class ConversionCache {
     }
 
     /** A file of an earlier version of the converter stays in use unless a better one can be made without downloading weights. */
-    private Path renewed(SourceFolder folder, @Nullable FileType type, int version, Path file) throws IOException {
+    private Path renewed(ModelSubfolder folder, @Nullable FileType type, int version, Path file) throws IOException {
         Path earlier = place(folder, type, version);
         try {
             if (!folder.hasWeightsHere() || !ModelConverter.addsTo(version, folder.location(), folder.names())) {
@@ -113,8 +113,8 @@ final class ConversionCache {
     }
 
     /** @param earlier is left alone, because a swarm that starts again has a link to it */
-    private Path made(SourceFolder folder, @Nullable FileType type, Path file, Path earlier) throws IOException {
-        ModelSource source = folder.source();
+    private Path made(ModelSubfolder folder, @Nullable FileType type, Path file, Path earlier) throws IOException {
+        ModelFileSource source = folder.source();
         String kind = kind(type);
         Path directory = directoryOf(file);
         Path home = directoryOf(directory);
@@ -134,7 +134,7 @@ final class ConversionCache {
         return file;
     }
 
-    private static void noteSource(Path directory, SourceFolder folder) throws IOException {
+    private static void noteSource(Path directory, ModelSubfolder folder) throws IOException {
         Path note = directory.resolve(SOURCE_NOTE);
         if (!Files.exists(note) && Files.isWritable(directory)) {
             Files.writeString(note, folder.location().toAbsolutePath().toString());
@@ -174,7 +174,7 @@ final class ConversionCache {
         return true;
     }
 
-    private void convert(SourceFolder folder, @Nullable FileType type, Path file) throws IOException {
+    private void convert(ModelSubfolder folder, @Nullable FileType type, Path file) throws IOException {
         String name = String.valueOf(file.getFileName());
         listener.note("converting " + folder.source().label() + " to GGUF" + (type == null ? "" : " in " + type));
         Path partial = partialOf(file);
@@ -195,7 +195,7 @@ final class ConversionCache {
         }
     }
 
-    private static String key(SourceFolder folder, int version) throws IOException {
+    private static String key(ModelSubfolder folder, int version) throws IOException {
         List<String> description = folder.descriptionFiles(version);
         var inputs = new StringBuilder().append(version);
         for (String name : folder.names()) {

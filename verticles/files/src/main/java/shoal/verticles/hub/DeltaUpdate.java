@@ -21,8 +21,8 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SharedTensor;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.RemoteFile;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpRangeReader;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /**
  * Builds a newer GGUF file from an older one and range requests. The hub lists only the hash of a whole file, so a sample decides
@@ -36,12 +36,12 @@ final class DeltaUpdate {
     /** The JDK keeps so many connections to a server alive. */
     private static final int CONNECTIONS = 5;
 
-    private final RemoteFile remote;
+    private final HttpRangeReader remote;
     private final Duration timeout;
     private final HubFile file;
     private final ResolveListener listener;
 
-    DeltaUpdate(RemoteFile remote, Duration timeout, HubFile file, ResolveListener listener) {
+    DeltaUpdate(HttpRangeReader remote, Duration timeout, HubFile file, ResolveListener listener) {
         this.remote = remote;
         this.timeout = timeout;
         this.file = file;
@@ -124,7 +124,7 @@ final class DeltaUpdate {
     private boolean looksSame(SharedTensor tensor, MemorySegment old) throws IOException {
         int size = (int) Math.min(SAMPLE_BYTES, tensor.size());
         long middle = (tensor.size() - size) / 2;
-        try (WebResponse sample = range(tensor.to() + middle, tensor.to() + middle + size)) {
+        try (HttpDownloadResponse sample = range(tensor.to() + middle, tensor.to() + middle + size)) {
             return MemorySegment.ofArray(sample.body().readNBytes(size))
                             .mismatch(old.asSlice(tensor.from() + middle, size))
                     < 0;
@@ -135,7 +135,7 @@ final class DeltaUpdate {
         if (out.position() >= end) {
             return;
         }
-        try (WebResponse response = range(out.position(), end)) {
+        try (HttpDownloadResponse response = range(out.position(), end)) {
             var buffer = new byte[BUFFER_BYTES];
             while (out.position() < end) {
                 int count = response.body().readNBytes(buffer, 0, (int) Math.min(buffer.length, end - out.position()));
@@ -154,8 +154,8 @@ final class DeltaUpdate {
         listener.progress(new Progress(file.path(), out.position(), file.size()));
     }
 
-    private WebResponse range(long first, long end) throws IOException {
-        WebResponse response = remote.get(Map.of("Range", "bytes=" + first + "-" + (end - 1)), timeout);
+    private HttpDownloadResponse range(long first, long end) throws IOException {
+        HttpDownloadResponse response = remote.get(Map.of("Range", "bytes=" + first + "-" + (end - 1)), timeout);
         if (response.status() != 206 || !response.header("Content-Range").startsWith("bytes " + first + "-")) {
             response.close();
             throw new PermanentFailureException("the server gives no ranges");

@@ -155,7 +155,7 @@ public final class DownloadOwnership {
     private FileOwnership.Candidate candidate(Path file, boolean isNeeded) throws IOException {
         boolean isInOwnPlace = isConversion(file)
                 || isDownload(file)
-                || liesIn(settings::hubCache, file) && file.toString().endsWith(RepositoryCache.PARTIAL);
+                || liesIn(settings::hubCache, file) && file.toString().endsWith(HubRepositoryCache.PARTIAL);
         return new FileOwnership.Candidate(
                 file, liesIn(settings::hubCache, file) ? version(file) : "", isInOwnPlace, isNeeded);
     }

@@ -19,11 +19,11 @@ import shoal.codec.base.WebAddress;
 import shoal.verticles.web.FileRepair;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.RemoteFile;
+import shoal.verticles.web.HttpRangeReader;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -40,8 +40,8 @@ final class HubClient {
     private final HubAddress address;
     private final ResolveListener listener;
     private final RetryPolicy.Sleeper sleeper;
-    private final WebClient web;
-    private final Map<URI, RemoteFile> remotes = new HashMap<>();
+    private final HttpDownloadClient web;
+    private final Map<URI, HttpRangeReader> remotes = new HashMap<>();
 
     private record Page(JsonNode json, @Nullable URI next) {}
 
@@ -148,7 +148,7 @@ final class HubClient {
                 }
             }
         } catch (IOException failure) {
-            listener.note("the earlier version is not used: " + WebClient.reason(failure));
+            listener.note("the earlier version is not used: " + HttpDownloadClient.reason(failure));
         } catch (MalformedException noGguf) {
             // Without both headers, the tensors cannot be located.
         }
@@ -168,8 +168,8 @@ final class HubClient {
         repair.from(remote(commit, file), settings.downloadTimeout());
     }
 
-    private RemoteFile remote(String commit, HubFile file) {
-        return remotes.computeIfAbsent(source(commit, file), source -> new RemoteFile(web, source));
+    private HttpRangeReader remote(String commit, HubFile file) {
+        return remotes.computeIfAbsent(source(commit, file), source -> new HttpRangeReader(web, source));
     }
 
     private URI source(String commit, HubFile file) {
@@ -180,10 +180,10 @@ final class HubClient {
         var retries = new RetryPolicy(LIST_ATTEMPTS, sleeper, listener);
         try {
             while (true) {
-                try (WebResponse response = web.get(source, Map.of(), settings.listTimeout())) {
+                try (HttpDownloadResponse response = web.get(source, Map.of(), settings.listTimeout())) {
                     JsonNode json = JsonMapper.shared().readTree(response.body().readNBytes(MAX_JSON_BYTES));
                     Matcher next = NEXT_PAGE.matcher(response.header("Link"));
-                    return new Page(json, next.find() ? WebClient.follow(response.address(), next.group(1)) : null);
+                    return new Page(json, next.find() ? HttpDownloadClient.follow(response.address(), next.group(1)) : null);
                 } catch (IOException failure) {
                     retries.awaitNext(failure);
                 }
@@ -205,10 +205,10 @@ final class HubClient {
         }
         boolean answered = failure instanceof HttpStatusException || failure.getCause() instanceof HttpStatusException;
         return new HubUnavailableException(
-                address.repository() + " cannot be downloaded from " + hub() + ": " + WebClient.reason(failure)
+                address.repository() + " cannot be downloaded from " + hub() + ": " + HttpDownloadClient.reason(failure)
                         + (answered
                                 ? ". Try again later"
-                                : WebClient.isUntrusted(failure) ? "" : ". Check the connection and try again")
+                                : HttpDownloadClient.isUntrusted(failure) ? "" : ". Check the connection and try again")
                         + (file.isEmpty() ? "." : "; the download will resume."));
     }
 

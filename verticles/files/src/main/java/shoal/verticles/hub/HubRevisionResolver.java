@@ -14,7 +14,7 @@ final class HubRevisionResolver {
     private final HubAddress address;
     private final ResolveListener listener;
     private final RetryPolicy.Sleeper sleeper;
-    private final RepositoryCache cache;
+    private final HubRepositoryCache cache;
     private final @Nullable String cachedCommit;
     private final @Nullable List<HubFile> cachedList;
 
@@ -24,12 +24,12 @@ final class HubRevisionResolver {
         this.address = address;
         this.listener = listener;
         this.sleeper = sleeper;
-        cache = new RepositoryCache(settings.hubCache(), address);
+        cache = new HubRepositoryCache(settings.hubCache(), address);
         cachedCommit = cache.commit(address.revision());
         cachedList = cachedCommit == null ? null : cache.files(cachedCommit);
     }
 
-    <T> T run(ModelSource.Use<T> use) throws IOException {
+    <T> T run(ModelFileSource.Use<T> use) throws IOException {
         MalformedException refusal = null;
         if (cachedCommit != null && cachedList != null && (settings.offlineVariable() != null || !settings.refresh())) {
             try {
@@ -59,7 +59,7 @@ final class HubRevisionResolver {
         return withHub(client, commit, files, use);
     }
 
-    private <T> T withHub(HubClient client, String commit, List<HubFile> files, ModelSource.Use<T> use)
+    private <T> T withHub(HubClient client, String commit, List<HubFile> files, ModelFileSource.Use<T> use)
             throws IOException {
         boolean isUpdate = cachedCommit != null && !cachedCommit.equals(commit);
         if (!isUpdate) {
@@ -72,7 +72,7 @@ final class HubRevisionResolver {
         return result;
     }
 
-    private <T> T at(String commit, List<HubFile> files, @Nullable HubClient client, ModelSource.Use<T> use)
+    private <T> T at(String commit, List<HubFile> files, @Nullable HubClient client, ModelFileSource.Use<T> use)
             throws IOException {
         return use.of(
                 new HubSnapshot(address, cache, commit, files, client, new ExternalFileReuse(settings, listener), listener),
@@ -81,11 +81,11 @@ final class HubRevisionResolver {
     }
 
     /** A cached model stays usable when the hub is away, and when its repository is gone or gated by now. */
-    private <T> T withoutHub(ModelSource.Use<T> use, IOException unavailable) throws IOException {
+    private <T> T withoutHub(ModelFileSource.Use<T> use, IOException unavailable) throws IOException {
         if (cachedCommit == null || !Files.isDirectory(cache.snapshot(cachedCommit))) {
             throw unavailable;
         }
-        LocalFolder snapshot = LocalFolder.ofSnapshot(cache.snapshot(cachedCommit), address);
+        LocalModelFolder snapshot = LocalModelFolder.ofSnapshot(cache.snapshot(cachedCommit), address);
         var cached = new GgufFileSelector(snapshot.paths());
         String hint = cached.isEmpty() ? "" : " The cache has " + cached.tags() + ".";
         if (cachedList == null) { // Without a list, only trying shows whether the snapshot is enough.

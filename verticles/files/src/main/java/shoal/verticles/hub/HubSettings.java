@@ -19,7 +19,7 @@ import shoal.verticles.config.Home;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.config.Variable;
 import shoal.verticles.web.BearerTokens;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** The environment names of {@code huggingface_hub}, with its defaults and precedence. An empty value counts as unset. */
 final class HubSettings {
@@ -94,11 +94,11 @@ final class HubSettings {
         return BearerTokens.parse(token, source);
     }
 
-    WebClient newClient() throws IOException {
+    HttpDownloadClient newClient() throws IOException {
         try {
             URI origin = new URI(endpoint());
-            if (WebClient.isHttp(origin)) {
-                return new WebClient(variables, BearerTokens.NONE.with(origin, token()));
+            if (HttpDownloadClient.isHttp(origin)) {
+                return new HttpDownloadClient(variables, BearerTokens.NONE.with(origin, token()));
             }
         } catch (URISyntaxException malformed) {
             // The message below covers this case too.

@@ -13,9 +13,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** One commit of a repository. Its files are downloaded into the cache when they are asked for. */
-final class HubSnapshot implements ModelSource {
+final class HubSnapshot implements ModelFileSource {
     private final HubAddress address;
-    private final RepositoryCache cache;
+    private final HubRepositoryCache cache;
     private final String commit;
     private final Map<String, HubFile> files = new TreeMap<>();
     private final @Nullable HubClient client;
@@ -25,7 +25,7 @@ final class HubSnapshot implements ModelSource {
     /** @param client null to use the cache alone; a missing file is then a {@link NoSuchFileException} */
     HubSnapshot(
             HubAddress address,
-            RepositoryCache cache,
+            HubRepositoryCache cache,
             String commit,
             List<HubFile> listed,
             @Nullable HubClient client,
@@ -121,7 +121,7 @@ final class HubSnapshot implements ModelSource {
     @Override
     public byte[] read(String path, long first, int count) throws IOException {
         if (cache.linkIfCached(commit, file(path))) {
-            return ModelSource.super.read(path, first, count);
+            return ModelFileSource.super.read(path, first, count);
         }
         if (client == null) {
             throw new NoSuchFileException(path);

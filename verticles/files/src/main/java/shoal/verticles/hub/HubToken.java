@@ -5,7 +5,7 @@ import java.net.URI;
 import java.util.Map;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.web.BearerTokens;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** The user's access token for URLs on the hub. It is read only when a request goes there. */
 public final class HubToken implements BearerTokens {
@@ -18,7 +18,7 @@ public final class HubToken implements BearerTokens {
     @Override
     public String tokenFor(URI address) throws IOException {
         boolean isHub = WebAddress.tryParse(settings.endpoint())
-                .filter(hub -> WebClient.isSameOrigin(hub, address))
+                .filter(hub -> HttpDownloadClient.isSameOrigin(hub, address))
                 .isPresent();
         return isHub ? settings.token() : "";
     }

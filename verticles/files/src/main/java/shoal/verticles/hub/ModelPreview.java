@@ -63,8 +63,8 @@ public record ModelPreview(Path path, long size, Gguf header, boolean isConverte
         }
     }
 
-    static ModelPreview ofGguf(SourceFolder folder, String path) throws IOException {
-        ModelSource source = folder.source();
+    static ModelPreview ofGguf(ModelSubfolder folder, String path) throws IOException {
+        ModelFileSource source = folder.source();
         List<String> parts = folder.inSource(SplitSet.fileNames(path));
         if (source.elsewhere(parts) instanceof Path copy) {
             return ofFile(copy, false, source.downloads(parts));
@@ -84,8 +84,8 @@ public record ModelPreview(Path path, long size, Gguf header, boolean isConverte
     }
 
     /** @param place of the converted file */
-    static ModelPreview ofCheckpoint(SourceFolder folder, @Nullable FileType type, Path place) throws IOException {
-        ModelSource source = folder.source();
+    static ModelPreview ofCheckpoint(ModelSubfolder folder, @Nullable FileType type, Path place) throws IOException {
+        ModelFileSource source = folder.source();
         if (Files.isRegularFile(place)) {
             // The small files may have been deleted since, and are not worth a request.
             List<String> all = folder.names().stream()

@@ -52,9 +52,9 @@ public final class ModelResolver {
 
     /** What a name means among the files of a folder. */
     private sealed interface Choice {
-        record Published(SourceFolder folder, String path) implements Choice {}
+        record Published(ModelSubfolder folder, String path) implements Choice {}
 
-        record Converted(SourceFolder folder, @Nullable FileType type) implements Choice {}
+        record Converted(ModelSubfolder folder, @Nullable FileType type) implements Choice {}
     }
 
     public ModelResolver(Map<String, String> variables, ResolveListener listener) {
@@ -111,7 +111,7 @@ public final class ModelResolver {
         Path file = local != null && isGgufFile(local)
                 ? local
                 : locate(name, (source, path, tag) -> switch (choose(source, path, tag)) {
-                    case Choice.Published(SourceFolder folder, String chosen) -> withAllParts(folder, chosen);
+                    case Choice.Published(ModelSubfolder folder, String chosen) -> withAllParts(folder, chosen);
                     case Choice.Converted converted -> conversions().converted(converted.folder, converted.type);
                 });
         for (String part : SplitSet.fileNames(String.valueOf(file.getFileName()))) {
@@ -127,7 +127,7 @@ public final class ModelResolver {
             return ModelPreview.of(resolve(name));
         }
         return locate(name, (source, path, tag) -> switch (choose(source, path, tag)) {
-            case Choice.Published(SourceFolder folder, String chosen) -> ModelPreview.ofGguf(folder, chosen);
+            case Choice.Published(ModelSubfolder folder, String chosen) -> ModelPreview.ofGguf(folder, chosen);
             case Choice.Converted converted ->
                 ModelPreview.ofCheckpoint(
                         converted.folder, converted.type, conversions().place(converted.folder, converted.type));
@@ -162,7 +162,7 @@ public final class ModelResolver {
             if (type != null && tagged != null && type != tagged) {
                 throw new MalformedException("both " + tagged + " and " + type + " are asked for. Give one type.");
             }
-            SourceFolder folder = SourceFolder.at(source, path);
+            ModelSubfolder folder = ModelSubfolder.at(source, path);
             folder.tellOfAdapter(listener);
             var checkpoint = new Checkpoint(folder.location(), type == null ? tagged : type);
             if (source instanceof HubSnapshot) {
@@ -190,7 +190,7 @@ public final class ModelResolver {
         }
         return locate(name, (source, _, _) -> {
             List<String> best = ProjectorNames.candidates(String.valueOf(model.getFileName()), source.paths(), true);
-            return best.isEmpty() ? List.of() : List.of(withAllParts(new SourceFolder(source, ""), best.getFirst()));
+            return best.isEmpty() ? List.of() : List.of(withAllParts(new ModelSubfolder(source, ""), best.getFirst()));
         });
     }
 
@@ -204,13 +204,13 @@ public final class ModelResolver {
                     "there is no such file or folder. Check the path, or name it as hf.co/OWNER/REPO.");
         }
         return locate(name, (source, path, tag) -> {
-            SourceFolder folder = SourceFolder.at(source, path);
+            ModelSubfolder folder = ModelSubfolder.at(source, path);
             List<String> ofTrainer = GgufFileSelector.isGguf(path) ? List.of() : AdapterConverter.filesAmong(folder.paths());
             if (!ofTrainer.isEmpty()) {
                 folder.fetch(ofTrainer, new DiskSpaceCheck());
                 return folder.location();
             }
-            if (choose(source, path, tag) instanceof Choice.Published(SourceFolder where, String chosen)) {
+            if (choose(source, path, tag) instanceof Choice.Published(ModelSubfolder where, String chosen)) {
                 return withAllParts(where, chosen);
             }
             throw new MalformedException(
@@ -288,7 +288,7 @@ public final class ModelResolver {
         return new ExternalFileReuse(settings, listener).named(new TreeMap<>(Map.of(name, blob.path())));
     }
 
-    private <T> T locate(String name, ModelSource.Use<T> use) throws IOException {
+    private <T> T locate(String name, ModelFileSource.Use<T> use) throws IOException {
         if (name.isBlank()) {
             throw new MalformedException("the model's name is empty. Give a GGUF file, a folder or hf.co/OWNER/REPO.");
         }
@@ -314,22 +314,22 @@ public final class ModelResolver {
             return new HubRevisionResolver(settings, address, listener, sleeper).run(use);
         }
         if (Files.isDirectory(local)) {
-            return use.of(LocalFolder.of(local), "", tag);
+            return use.of(LocalModelFolder.of(local), "", tag);
         }
         if (!isOfCheckpoint(local)) {
             throw new MalformedException(local
                     + " is a file, not a folder of safetensors. 'shoal quantize' gives a GGUF file another type.");
         }
         return use.of(
-                LocalFolder.of(Objects.requireNonNull(local.toAbsolutePath().getParent())), "", tag);
+                LocalModelFolder.of(Objects.requireNonNull(local.toAbsolutePath().getParent())), "", tag);
     }
 
     private ConversionCache conversions() {
         return new ConversionCache(settings, listener);
     }
 
-    private static Choice choose(ModelSource source, String path, String tag) throws IOException {
-        SourceFolder folder = SourceFolder.at(source, path);
+    private static Choice choose(ModelFileSource source, String path, String tag) throws IOException {
+        ModelSubfolder folder = ModelSubfolder.at(source, path);
         if (GgufFileSelector.isGguf(path) && source.paths().contains(path)) {
             if (!tag.isEmpty()) {
                 throw new MalformedException("the address names both " + path + " and :" + tag + ". Give one of them.");
@@ -358,7 +358,7 @@ public final class ModelResolver {
         return new Choice.Published(folder, found.getFirst());
     }
 
-    private static Path withAllParts(SourceFolder folder, String path) throws IOException {
+    private static Path withAllParts(ModelSubfolder folder, String path) throws IOException {
         List<String> parts = SplitSet.fileNames(path);
         Path copy = folder.source()
                 .elsewhere(parts.stream().map(part -> folder.prefix() + part).toList());
@@ -369,7 +369,7 @@ public final class ModelResolver {
         return folder.location().resolve(parts.getFirst());
     }
 
-    private static @Nullable FileType conversionType(ModelSource source, String tag) {
+    private static @Nullable FileType conversionType(ModelFileSource source, String tag) {
         try {
             return tag.isEmpty() ? null : FileType.of(GgufFileSelector.normalised(tag), ModelConverter.types());
         } catch (IllegalArgumentException unknown) {

@@ -13,7 +13,7 @@ import shoal.codec.base.WebAddress;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /** The partial download of a file whose size and hash the hub has listed. */
 final class PartialBlob implements ResumableDownload.Target {
@@ -50,7 +50,7 @@ final class PartialBlob implements ResumableDownload.Target {
     }
 
     @Override
-    public void inspect(WebResponse response) throws IOException {
+    public void inspect(HttpDownloadResponse response) throws IOException {
         if (response.length() != file.size() && response.isPage()) {
             throw new PermanentFailureException(WebAddress.shown(response.address()) + " sends a web page in place of "
                     + file.path() + ". Check the proxy or mirror, and whether the network asks for a login.");

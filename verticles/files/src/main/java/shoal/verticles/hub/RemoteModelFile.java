@@ -11,13 +11,13 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.identity.ResumableSha256;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.RemoteFile;
+import shoal.verticles.web.HttpRangeReader;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 
-/** One file of a {@link RemoteModel}. Reads that follow each other share a request, which is made again where it breaks off. */
+/** One file of a {@link RemoteGgufReader}. Reads that follow each other share a request, which is made again where it breaks off. */
 final class RemoteModelFile implements AutoCloseable {
     /** The hub's storage refuses very long ranges. */
     private static final long RANGE_BYTES = 1L << 30;
@@ -26,13 +26,13 @@ final class RemoteModelFile implements AutoCloseable {
     private static final int GAP_BYTES = 1 << 16;
 
     private final ModelFiles.Origin origin;
-    private final RemoteFile remote;
+    private final HttpRangeReader remote;
     private final Duration timeout;
 
     private final RetryPolicy.Listener listener;
     private final RetryPolicy.Sleeper sleeper;
     private @Nullable ResumableSha256 digest;
-    private @Nullable WebResponse response;
+    private @Nullable HttpDownloadResponse response;
     private long position;
     private long end;
 
@@ -41,7 +41,7 @@ final class RemoteModelFile implements AutoCloseable {
         this.listener = listener;
         this.sleeper = sleeper;
         this.origin = origin;
-        remote = new RemoteFile(settings.newClient(), origin.address());
+        remote = new HttpRangeReader(settings.newClient(), origin.address());
         timeout = settings.downloadTimeout();
     }
 
@@ -100,7 +100,7 @@ final class RemoteModelFile implements AutoCloseable {
                     retries.awaitNext(failure);
                 } catch (IOException last) {
                     throw new IOException(
-                            WebAddress.shown(origin.address()) + " cannot be read: " + WebClient.reason(last)
+                            WebAddress.shown(origin.address()) + " cannot be read: " + HttpDownloadClient.reason(last)
                                     + ". Check the connection and HF_TOKEN.",
                             last);
                 }
@@ -108,13 +108,13 @@ final class RemoteModelFile implements AutoCloseable {
         }
     }
 
-    private WebResponse open() throws IOException {
+    private HttpDownloadResponse open() throws IOException {
         if (response != null && position < end) {
             return response;
         }
         close();
         end = Math.min(origin.size(), position + RANGE_BYTES);
-        WebResponse opened = remote.get(Map.of("Range", "bytes=" + position + "-" + (end - 1)), timeout);
+        HttpDownloadResponse opened = remote.get(Map.of("Range", "bytes=" + position + "-" + (end - 1)), timeout);
         response = opened;
         if (!opened.header("Content-Range").startsWith("bytes " + position + "-")) {
             throw new PermanentFailureException("the server gives no ranges");

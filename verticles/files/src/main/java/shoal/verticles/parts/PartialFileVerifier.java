@@ -6,7 +6,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.store.PieceVerifier;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -21,7 +21,7 @@ public final class PartialFileVerifier {
      *
      * @return the file without the pieces that were found damaged
      */
-    public static StoredFile beforeUse(ShardStore store, Hash256 root, TransferMessage.Part part) throws IOException {
+    public static StoredFile beforeUse(ModelFileStore store, Hash256 root, TransferMessage.Part part) throws IOException {
         PieceVerifier integrity = store.integrity();
         TransferMessage.Part checked = withAllThatIsRead(part);
         while (!(part instanceof TransferMessage.Part.Metadata)) {

@@ -43,9 +43,9 @@ import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.V1TorrentUpgrade;
 import shoal.verticles.store.LocalFileFinder;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /**
  * Downloads one file into the store. It keeps searching for {@link DownloadSourceList}, gets the metadata from one of them, and
@@ -83,7 +83,7 @@ final class FileDownload implements DownloadSourceList.Listener {
     }
 
     private final Vertx vertx;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final TransferMessage.FetchFile wanted;
     private final Settings settings;
@@ -109,7 +109,7 @@ final class FileDownload implements DownloadSourceList.Listener {
             List<Path> lookIn,
             Supplier<List<Path>> otherFiles,
             List<URI> webSeeds,
-            WebClient web,
+            HttpDownloadClient web,
             Download.Settings download,
             RateLimit limit) {}
 
@@ -143,7 +143,7 @@ final class FileDownload implements DownloadSourceList.Listener {
     FileDownload(
             Vertx vertx,
             PeerNetwork endpoint,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             TransferMessage.FetchFile wanted,
             Settings settings,

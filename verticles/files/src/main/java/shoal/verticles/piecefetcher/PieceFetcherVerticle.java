@@ -39,9 +39,9 @@ import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.LocalFileFinder;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /**
  * Answers {@link BusAddresses#FETCH} by downloading files into the store. A file has one download at a time, so that no piece
@@ -51,7 +51,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PieceFetcherVerticle.class);
 
     private final PeerNetwork endpoint;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final List<Endpoint> origins;
     /** The running downloads, by the requested hash and, once known, by info-hash and pieces root. */
@@ -70,7 +70,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
     public PieceFetcherVerticle(
             Environment environment,
             PeerNetwork endpoint,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Profile profile,
             List<Endpoint> origins) {
@@ -81,29 +81,29 @@ public final class PieceFetcherVerticle extends VerticleBase {
                 bus,
                 profile,
                 origins,
-                new WebClient(environment.variables(), new HubToken(environment.variables())));
+                new HttpDownloadClient(environment.variables(), new HubToken(environment.variables())));
     }
 
     /** @param web the client for web seeds */
     public PieceFetcherVerticle(
             Environment environment,
             PeerNetwork endpoint,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Profile profile,
             List<Endpoint> origins,
-            WebClient web) {
+            HttpDownloadClient web) {
         this(endpoint, store, bus, profile, origins, web, ExternalModelScanner.allowedBy(environment, profile));
     }
 
     /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */
     public PieceFetcherVerticle(
             PeerNetwork endpoint,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Profile profile,
             List<Endpoint> origins,
-            WebClient web,
+            HttpDownloadClient web,
             Supplier<List<Path>> otherFiles) {
         this.endpoint = endpoint;
         this.store = store;

@@ -33,7 +33,7 @@ import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.peer.PooledBuffer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /**
  * Transfers the pieces of one file. It carries out the effects of {@link Download} on the joined sources, and hands
@@ -73,7 +73,7 @@ final class PieceTransfer {
     }
 
     private final Vertx vertx;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final Metainfo metainfo;
     private final Listener listener;
@@ -112,7 +112,7 @@ final class PieceTransfer {
     /** Creates a transfer without sources or wanted pieces. */
     PieceTransfer(
             Vertx vertx,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Metainfo metainfo,
             Download.Settings settings,

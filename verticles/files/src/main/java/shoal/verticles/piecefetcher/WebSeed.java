@@ -18,7 +18,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /**
  * Adapts a {@link WebSeedClient} to behave like a peer, until its first failure. It has the whole file if the server
@@ -151,7 +151,7 @@ final class WebSeed {
                     this, why, !refusal.isTransient() && question instanceof Frame.Follow, Duration.ofSeconds(seconds));
         } else {
             listener.failed(
-                    this, WebClient.reason(failure), failure instanceof PermanentFailureException, Duration.ZERO);
+                    this, HttpDownloadClient.reason(failure), failure instanceof PermanentFailureException, Duration.ZERO);
         }
         close();
     }

@@ -18,9 +18,9 @@ import shoal.codec.metainfo.Torrent;
 import shoal.verticles.peer.TorrentPeerSink;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.RemoteFile;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpRangeReader;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /**
  * One web seed's requests during one fetch: ranges of the file (RFC 9110, section 14), and the .torrent beside it. As
@@ -34,10 +34,10 @@ final class WebSeedClient {
     /** After this many ranges without a refusal, one more request at a time is tried. */
     private static final int RANGES_PER_INCREASE = 64;
 
-    private final WebClient client;
+    private final HttpDownloadClient client;
     private final URI address;
     private final @Nullable String likelyName;
-    private final Map<String, RemoteFile> files = new ConcurrentHashMap<>();
+    private final Map<String, HttpRangeReader> files = new ConcurrentHashMap<>();
     /** The files of a torrent's folder that the stored file lies in; empty where the server has it as one file. */
     private volatile List<TorrentPeerSink.WebFile> parts = List.of();
 
@@ -46,13 +46,13 @@ final class WebSeedClient {
     private int ranges;
 
     /** @param likelyName what the file is called, as far as that is known before its metadata */
-    WebSeedClient(WebClient client, URI address, @Nullable String likelyName) {
+    WebSeedClient(HttpDownloadClient client, URI address, @Nullable String likelyName) {
         this.client = client;
         this.address = address;
         this.likelyName = likelyName;
     }
 
-    static WebSeedClient ofTorrent(WebClient client, URI address, List<TorrentPeerSink.WebFile> parts) {
+    static WebSeedClient ofTorrent(HttpDownloadClient client, URI address, List<TorrentPeerSink.WebFile> parts) {
         var server = new WebSeedClient(client, address, null);
         server.parts = List.copyOf(parts);
         return server;
@@ -90,7 +90,7 @@ final class WebSeedClient {
     Optional<Metainfo> torrent(Hash256 hash) throws IOException {
         for (String name :
                 isFolder() && likelyName != null ? List.of(hash.toHex(), likelyName) : List.of(hash.toHex())) {
-            try (WebResponse response = client.get(locate(name, ".torrent"), Map.of(), TIMEOUT)) {
+            try (HttpDownloadResponse response = client.get(locate(name, ".torrent"), Map.of(), TIMEOUT)) {
                 Metainfo found = Metainfo.parse(response.body().readNBytes(Torrent.MAX_BYTES));
                 if (found.piecesRoot().equals(hash) || found.infoHash().hash().equals(hash)) {
                     return Optional.of(found);
@@ -140,10 +140,10 @@ final class WebSeedClient {
     }
 
     private void read(String path, long length, long offset, ByteBuffer target) throws IOException {
-        RemoteFile file = files.computeIfAbsent(path, _ -> new RemoteFile(client, locate(path, "")));
+        HttpRangeReader file = files.computeIfAbsent(path, _ -> new HttpRangeReader(client, locate(path, "")));
         int size = target.remaining();
         String range = offset + "-" + (offset + size - 1);
-        try (WebResponse response = file.get(Map.of("Range", "bytes=" + range), TIMEOUT)) {
+        try (HttpDownloadResponse response = file.get(Map.of("Range", "bytes=" + range), TIMEOUT)) {
             requireRange(response, "bytes " + range + "/" + length);
             if (response.body().readNBytes(target.array(), target.position(), size) < size) {
                 throw new IOException("sent less than it said");
@@ -152,7 +152,7 @@ final class WebSeedClient {
         }
     }
 
-    private static void requireRange(WebResponse response, String expected) throws IOException {
+    private static void requireRange(HttpDownloadResponse response, String expected) throws IOException {
         if (response.status() == 200) {
             throw new PermanentFailureException(
                     response.isPage()

@@ -17,7 +17,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /**
  * Serves the store's complete files and the verified pieces of partial ones, and announces them in the DHT. Files that
@@ -30,7 +30,7 @@ public final class PieceServerVerticle extends VerticleBase {
     private static final long LEAVE_MILLIS = 100;
 
     private final PeerNetwork endpoint;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final Profile profile;
     private final Set<Path> directories;
@@ -38,7 +38,7 @@ public final class PieceServerVerticle extends VerticleBase {
     private volatile @Nullable PieceUploader uploads;
     private @Nullable SeedDirectories seeds;
 
-    public PieceServerVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile) {
+    public PieceServerVerticle(PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile) {
         this(endpoint, store, bus, profile, directories(store, profile), List.of());
     }
 
@@ -47,13 +47,13 @@ public final class PieceServerVerticle extends VerticleBase {
      *
      * @param files further files that are served in place; a changed one is served under its new hash
      */
-    public PieceServerVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile, List<Path> files) {
+    public PieceServerVerticle(PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile, List<Path> files) {
         this(endpoint, store, bus, profile, Set.of(), files);
     }
 
     private PieceServerVerticle(
             PeerNetwork endpoint,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Profile profile,
             Set<Path> directories,
@@ -127,7 +127,7 @@ public final class PieceServerVerticle extends VerticleBase {
         return over.future();
     }
 
-    private static Set<Path> directories(ShardStore store, Profile profile) {
+    private static Set<Path> directories(ModelFileStore store, Profile profile) {
         var directories = new LinkedHashSet<Path>();
         directories.add(store.shardsDirectory().toAbsolutePath().normalize());
         directories.add(profile.store().shardsPath().toAbsolutePath().normalize());

@@ -24,7 +24,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.driver.BackoffTimer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -44,7 +44,7 @@ final class SeedDirectories {
     private static final long MAX_REST_NANOS = 10_000_000_000L;
 
     private final Vertx vertx;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final SeededFileIndex catalog;
     private final @Nullable SplitGgufSeeder sets; // Null where only single files are seeded.
     private final SeedDirectoryPoller watch;
@@ -61,7 +61,7 @@ final class SeedDirectories {
 
     SeedDirectories(
             Vertx vertx,
-            ShardStore store,
+            ModelFileStore store,
             SeededFileIndex catalog,
             @Nullable SplitGgufSeeder sets,
             Collection<Path> directories,

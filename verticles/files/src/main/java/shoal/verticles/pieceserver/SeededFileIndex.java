@@ -28,7 +28,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -42,12 +42,12 @@ final class SeededFileIndex {
     private static final int MAX_REGISTER_ATTEMPTS = 60;
 
     private final Vertx vertx;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final Profile profile;
     private final Map<Hash256, SeededFile> seeded = new HashMap<>();
 
-    SeededFileIndex(Vertx vertx, ShardStore store, CommandBus bus, Profile profile) {
+    SeededFileIndex(Vertx vertx, ModelFileStore store, CommandBus bus, Profile profile) {
         this.vertx = vertx;
         this.store = store;
         this.bus = bus;

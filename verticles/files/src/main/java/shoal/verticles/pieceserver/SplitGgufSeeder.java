@@ -19,7 +19,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.store.SplitGgufView;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -32,7 +32,7 @@ final class SplitGgufSeeder {
     private static final long RETRY_MILLIS = 10_000;
 
     private final Vertx vertx;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final SeededFileIndex catalog;
     private final Map<PartSet, Joined> joined = new ConcurrentHashMap<>();
     private final Set<PartSet> begun = new HashSet<>();
@@ -44,7 +44,7 @@ final class SplitGgufSeeder {
 
     private record Joined(SplitGgufView file, Metainfo metainfo) {}
 
-    SplitGgufSeeder(Vertx vertx, ShardStore store, SeededFileIndex catalog) {
+    SplitGgufSeeder(Vertx vertx, ModelFileStore store, SeededFileIndex catalog) {
         this.vertx = vertx;
         this.store = store;
         this.catalog = catalog;

@@ -23,7 +23,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.store.GgufListing;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -37,7 +37,7 @@ final class PushReceiver {
 
     private final Vertx vertx;
     private final FrameStream stream;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final Path directory;
     private final UnaryOperator<String> storedName;
@@ -53,7 +53,7 @@ final class PushReceiver {
     PushReceiver(
             Vertx vertx,
             FrameStream stream,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Path directory,
             UnaryOperator<String> storedName) {

@@ -13,20 +13,20 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** Accepts uploads from allowed keys, verifies every piece, and puts whole files into the seed directory. */
 public final class PushVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PushVerticle.class);
 
     private final PeerNetwork endpoint;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final Profile profile;
     private final Set<NodeId> allowed;
 
     /** @throws shoal.verticles.config.ProfileException if the profile's push section makes no sense */
-    public PushVerticle(PeerNetwork endpoint, ShardStore store, CommandBus bus, Profile profile) {
+    public PushVerticle(PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile) {
         this.endpoint = endpoint;
         this.store = store;
         this.bus = bus;

@@ -56,7 +56,7 @@ final class FileHashCache {
     /** Opens all {@link #current} files and forgets the others. */
     List<StoreEntry> recall() throws IOException {
         var recalled = new ArrayList<StoreEntry>();
-        var stale = new HashSet<>(FileWriter.list(directory, "known"));
+        var stale = new HashSet<>(StoreFileMover.list(directory, "known"));
         for (CachedFileHashes file : current(true)) {
             FileChannel channel = FileChannel.open(file.path(), StandardOpenOption.READ);
             recalled.add(StoreEntry.whole(file.metainfo(), file.path(), channel, file.fingerprint()));
@@ -98,7 +98,7 @@ final class FileHashCache {
 
     private List<CachedFileHashes> readAll() throws IOException {
         var all = new ArrayList<CachedFileHashes>();
-        for (Path note : Files.isDirectory(directory) ? FileWriter.list(directory, "known") : List.<Path>of()) {
+        for (Path note : Files.isDirectory(directory) ? StoreFileMover.list(directory, "known") : List.<Path>of()) {
             try {
                 CachedFileHashes file = CachedFileHashes.read(note);
                 if (file != null) {

@@ -116,7 +116,7 @@ public final class FileHasher {
                     hash(
                             path.toRealPath() + " " + before,
                             before.size(),
-                            (offset, target) -> FileWriter.readFully(channel, target, offset, path),
+                            (offset, target) -> StoreFileMover.readFully(channel, target, offset, path),
                             done -> progress.accept(new Progress(name, done, before.size()))));
         }
         before.requireStill(path);
@@ -294,7 +294,7 @@ public final class FileHasher {
         ByteBuffer buffer = ByteBuffer.allocate(pieces.sizeOf(0));
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             for (int piece = 0; piece < pieces.count(); piece++) {
-                FileWriter.readFully(channel, buffer.clear().limit(pieces.sizeOf(piece)), pieces.offsetOf(piece), file);
+                StoreFileMover.readFully(channel, buffer.clear().limit(pieces.sizeOf(piece)), pieces.offsetOf(piece), file);
                 digest.update(buffer.flip());
                 hashes.putBytes(digest.digest());
             }
@@ -348,7 +348,7 @@ public final class FileHasher {
                 int last = run[run.length - 1];
                 long offset = pieces.offsetOf(first);
                 buffer.clear().limit((int) (pieces.offsetOf(last) + pieces.sizeOf(last) - offset));
-                FileWriter.readFully(channel, buffer, offset, file);
+                StoreFileMover.readFully(channel, buffer, offset, file);
                 Metainfo.Provisional provisional = metainfo.provisional();
                 if (provisional != null) {
                     right.set(first, provisional.isPiece(first, buffer.flip()));
@@ -366,7 +366,7 @@ public final class FileHasher {
     boolean isRight(FileChannel channel, Path file, Metainfo metainfo, int piece, ByteBuffer buffer)
             throws IOException {
         buffer.clear().limit(metainfo.pieces().sizeOf(piece));
-        FileWriter.readFully(channel, buffer, metainfo.pieces().offsetOf(piece), file);
+        StoreFileMover.readFully(channel, buffer, metainfo.pieces().offsetOf(piece), file);
         return right(metainfo, new int[] {piece}, List.of(buffer.flip())).get(0);
     }
 

@@ -45,7 +45,7 @@ final class GgufLayoutWriter {
             throw new IOException(place + " is no place for a file of " + layout.size() + " bytes");
         }
         Files.createDirectories(directory);
-        FileWriter.requireSpace(directory, layout.size(), fileName.toString());
+        StoreFileMover.requireSpace(directory, layout.size(), fileName.toString());
         Path temporary = directory.resolve("."
                 + Hash256.sha256(place.toString().getBytes(StandardCharsets.UTF_8))
                         .toShortHex() + "-" + ProcessHandle.current().pid() + "-" + count.getAndIncrement() + ".tmp");
@@ -61,8 +61,8 @@ final class GgufLayoutWriter {
                 tree = copy(layout, channels, sources, out, place);
                 out.force(true);
             }
-            FileWriter.moveInPlace(temporary, place);
-            FileWriter.syncDirectory(directory);
+            StoreFileMover.moveInPlace(temporary, place);
+            StoreFileMover.syncDirectory(directory);
             return FileHasher.named(fileName.toString(), tree);
         } finally {
             Files.deleteIfExists(temporary);
@@ -94,7 +94,7 @@ final class GgufLayoutWriter {
                     int size = (int) (Math.min(end, range.targetEnd()) - position);
                     ByteBuffer part = buffer.slice(buffer.position(), size);
                     int source = range.sourceFile();
-                    FileWriter.readFully(
+                    StoreFileMover.readFully(
                             channels.get(source),
                             part,
                             range.sourceOffset() + position - range.targetOffset(),
@@ -108,7 +108,7 @@ final class GgufLayoutWriter {
                 }
             }
             buffer.flip();
-            FileWriter.writeFully(out, buffer, at, target);
+            StoreFileMover.writeFully(out, buffer, at, target);
             hasher.add(tree, buffer.flip());
         }
         return tree.finish();

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The disk space that a store's models leave to KV caches, within the store's quota and the disk's reserve. Thread-safe and blocking. */
 public final class KvDiskQuota {
-    private final ShardStore store;
+    private final ModelFileStore store;
 
     /** For each running download outside the store, what caches may take until it ends. */
     private final Map<Object, Long> ceilings = new ConcurrentHashMap<>();
@@ -23,7 +23,7 @@ public final class KvDiskQuota {
         void shrinkTo(long limitBytes) throws IOException;
     }
 
-    KvDiskQuota(ShardStore store) {
+    KvDiskQuota(ModelFileStore store) {
         this.store = store;
     }
 
@@ -41,7 +41,7 @@ public final class KvDiskQuota {
     }
 
     private long limitBeside(long modelBytes, Path folder) {
-        long onDisk = store.root().toFile().getUsableSpace() + heldBytes() - FileWriter.reserveBytes(store.root());
+        long onDisk = store.root().toFile().getUsableSpace() + heldBytes() - StoreFileMover.reserveBytes(store.root());
         return Math.min(
                         onDisk - (sharesDiskWith(folder) ? modelBytes : 0),
                         store.quotaLeft() - outsideBytes - modelBytes)

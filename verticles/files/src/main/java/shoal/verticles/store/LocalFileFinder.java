@@ -42,7 +42,7 @@ public final class LocalFileFinder {
     private static final int MAX_VERSIONS = 4;
     private static final byte[] GGUF = {'G', 'G', 'U', 'F'};
 
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final Path cache;
     private final List<Path> directories;
     private final Supplier<List<Path>> files;
@@ -51,12 +51,12 @@ public final class LocalFileFinder {
     record Match(Path path, FileFingerprint fingerprint, Bitfield pieces, boolean checked) {}
 
     /** @param directories these are searched recursively; missing ones are ignored */
-    public LocalFileFinder(ShardStore store, List<Path> directories) {
+    public LocalFileFinder(ModelFileStore store, List<Path> directories) {
         this(store, directories, List::of);
     }
 
     /** @param files more GGUF files to look at, such as those of other programs */
-    public LocalFileFinder(ShardStore store, List<Path> directories, Supplier<List<Path>> files) {
+    public LocalFileFinder(ModelFileStore store, List<Path> directories, Supplier<List<Path>> files) {
         this.files = files;
         this.store = store;
         this.directories = List.copyOf(directories);
@@ -203,7 +203,7 @@ public final class LocalFileFinder {
     }
 
     /**
-     * Reuses local data for a {@link ShardStore#begin begun} file. A complete file is served and mapped in place.
+     * Reuses local data for a {@link ModelFileStore#begin begun} file. A complete file is served and mapped in place.
      * Otherwise room is made for the wanted pieces, and matching ones are copied.
      *
      * @param taken receives the size of each copied piece
@@ -260,7 +260,7 @@ public final class LocalFileFinder {
         try (FileChannel channel = FileChannel.open(match.path(), StandardOpenOption.READ)) {
             for (int piece = useful.nextSet(0); piece >= 0; piece = useful.nextSet(piece + 1)) {
                 ByteBuffer data = ByteBuffer.allocate(shape.sizeOf(piece));
-                FileWriter.readFully(channel, data, shape.offsetOf(piece), match.path());
+                StoreFileMover.readFully(channel, data, shape.offsetOf(piece), match.path());
                 if (store.write(wanted.piecesRoot(), piece, data.flip())) {
                     taken.accept(shape.sizeOf(piece));
                 }
@@ -337,7 +337,7 @@ public final class LocalFileFinder {
     private static boolean beginsAsGguf(Path file) {
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             ByteBuffer start = ByteBuffer.allocate(GGUF.length);
-            FileWriter.readFully(channel, start, 0, file);
+            StoreFileMover.readFully(channel, start, 0, file);
             return start.flip().equals(ByteBuffer.wrap(GGUF));
         } catch (IOException unreadable) {
             return false;

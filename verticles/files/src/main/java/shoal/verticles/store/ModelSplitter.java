@@ -102,7 +102,7 @@ public final class ModelSplitter {
                         + ". A shard is damaged, or the model was not laid out as ggml does it;"
                         + " --unverified joins them all the same.");
             }
-            FileWriter.moveInPlace(temporary, target);
+            StoreFileMover.moveInPlace(temporary, target);
             return joined.length();
         } finally {
             Files.deleteIfExists(temporary);

@@ -56,7 +56,7 @@ final class PartialFiles {
         delete(root);
         AtomicFile.write(file(root, "meta"), ByteBuffer.wrap(entry.metainfo.toTorrent()), AtomicFile.Option.DURABLE);
         FileChannel reading = entry.channel;
-        FileWriter.moveInPlace(entry.path, data);
+        StoreFileMover.moveInPlace(entry.path, data);
         entry.path = data;
         entry.fingerprint = null;
         entry.settling = false;
@@ -90,7 +90,7 @@ final class PartialFiles {
      */
     List<StoreEntry> recover(Predicate<Hash256> whole) throws IOException {
         var recovered = new ArrayList<StoreEntry>();
-        for (Path meta : FileWriter.list(directory, "meta")) {
+        for (Path meta : StoreFileMover.list(directory, "meta")) {
             Metainfo metainfo = readOrNull(meta);
             if (metainfo == null || !meta.equals(file(metainfo.piecesRoot(), "meta"))) {
                 Files.deleteIfExists(meta);
@@ -133,7 +133,7 @@ final class PartialFiles {
         FileChannel channel = FileChannel.open(data, options);
         try {
             if (!sized) {
-                FileWriter.writeFully(channel, ByteBuffer.allocate(1), metainfo.length() - 1, data);
+                StoreFileMover.writeFully(channel, ByteBuffer.allocate(1), metainfo.length() - 1, data);
                 Files.deleteIfExists(file(piecesRoot, "map"));
                 Files.deleteIfExists(file(piecesRoot, "log"));
             }

@@ -83,7 +83,7 @@ public final class PartialHttpDownload implements AutoCloseable {
      * @throws IOException in one line if another process is still fetching it
      */
     public void takeOver(URI address, long size, String entityTag, String name) throws IOException {
-        for (Path other : files(FileWriter.directoryOf(directory))) {
+        for (Path other : files(StoreFileMover.directoryOf(directory))) {
             Left left = other.equals(directory) ? null : read(other);
             if (left != null
                     && left.address.equals(WebAddress.shown(address))

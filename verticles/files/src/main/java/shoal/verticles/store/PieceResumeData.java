@@ -92,7 +92,7 @@ final class PieceResumeData implements AutoCloseable {
         BitSet likely = new BitSet();
         long lastWrite = saved.modifiedNanos;
         ByteBuffer bytes = ByteBuffer.allocate((int) Math.min(logSize, (long) LOG_ENTRY_BYTES * Bitfield.MAX_PIECES));
-        FileWriter.readFully(log, bytes, 0, mapFile);
+        StoreFileMover.readFully(log, bytes, 0, mapFile);
         bytes.flip();
         while (bytes.hasRemaining()) {
             int piece = bytes.getInt();
@@ -137,7 +137,7 @@ final class PieceResumeData implements AutoCloseable {
     void note(int... pieces) throws IOException {
         ByteBuffer entries = entries(pieces);
         int size = entries.remaining();
-        FileWriter.writeFully(log, entries, logSize, dataFile);
+        StoreFileMover.writeFully(log, entries, logSize, dataFile);
         logSize += size;
     }
 
@@ -168,7 +168,7 @@ final class PieceResumeData implements AutoCloseable {
         ByteBuffer entries = entries(later.toBitSet().stream().toArray());
         logSize = entries.remaining();
         // This overwrites old entries of the same size, so none is ever lost.
-        FileWriter.writeFully(log, entries, 0, dataFile);
+        StoreFileMover.writeFully(log, entries, 0, dataFile);
         log.truncate(logSize);
     }
 

@@ -41,7 +41,7 @@ final class PieceReuse {
     }
 
     /** @param wanted a partial file whose header is verified */
-    static void copy(Path earlier, ShardStore store, StoredFile wanted, Bitfield missing) {
+    static void copy(Path earlier, ModelFileStore store, StoredFile wanted, Bitfield missing) {
         try (FileChannel older = FileChannel.open(earlier);
                 FileChannel newer = FileChannel.open(wanted.path())) {
             new PieceReuse(earlier, older, header(newer)).copy(store, wanted.metainfo(), missing);
@@ -57,7 +57,7 @@ final class PieceReuse {
         }
     }
 
-    private void copy(ShardStore store, Metainfo wanted, Bitfield missing) throws IOException {
+    private void copy(ModelFileStore store, Metainfo wanted, Bitfield missing) throws IOException {
         Pieces shape = wanted.pieces();
         var pieces = new int[Math.max(1, BATCH_BYTES / shape.pieceLength())];
         MemorySegment buffer = Arena.ofAuto().allocate((long) pieces.length * shape.pieceLength());
@@ -95,7 +95,7 @@ final class PieceReuse {
             touched = true;
             long first = Math.max(offset, tensor.to());
             MemorySegment part = piece.asSlice(first - offset, Math.min(end, tensor.end()) - first);
-            FileWriter.readFully(channel, part.asByteBuffer(), tensor.from() + first - tensor.to(), path);
+            StoreFileMover.readFully(channel, part.asByteBuffer(), tensor.from() + first - tensor.to(), path);
         }
         return touched;
     }

@@ -35,7 +35,7 @@ public final class PieceVerifier {
     /** The blocks of so many bytes are hashed together. */
     private static final int RUN_BYTES = 4 << 20;
 
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final FileHasher hasher;
     private final StoreSidecarFiles notes;
     private final List<Consumer<CorruptPieces>> damageListeners = new CopyOnWriteArrayList<>();
@@ -58,7 +58,7 @@ public final class PieceVerifier {
     /** @param file a real path, since the link that the store knew goes as soon as the file has changed */
     private record Look(Path file, FileFingerprint fingerprint) {}
 
-    PieceVerifier(ShardStore store, FileHasher hasher, StoreSidecarFiles notes) {
+    PieceVerifier(ModelFileStore store, FileHasher hasher, StoreSidecarFiles notes) {
         this.store = store;
         this.hasher = hasher;
         this.notes = notes;
@@ -263,7 +263,7 @@ public final class PieceVerifier {
                 path = entry.path;
             }
             try {
-                FileWriter.readFully(channel, piece.clear(), offset, path);
+                StoreFileMover.readFully(channel, piece.clear(), offset, path);
                 return true;
             } catch (ClosedChannelException closed) {
                 synchronized (entry) {

@@ -30,7 +30,7 @@ import shoal.verticles.progress.Progress;
  */
 public final class SplitGgufView {
 
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final List<Hash256> parts;
     private final FileLayout layout;
     private final TreeMap<Long, CopyRange> rangesByEnd = new TreeMap<>();
@@ -39,7 +39,7 @@ public final class SplitGgufView {
      * @param parts the pieces roots of whole files in the store
      * @throws MalformedException if they do not make one model
      */
-    public SplitGgufView(ShardStore store, List<Hash256> parts) throws IOException {
+    public SplitGgufView(ModelFileStore store, List<Hash256> parts) throws IOException {
         this.store = store;
         this.parts = List.copyOf(parts);
         var headers = new ArrayList<Gguf>();

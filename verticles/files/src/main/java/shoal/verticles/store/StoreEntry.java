@@ -144,7 +144,7 @@ final class StoreEntry {
     void sync() throws IOException {
         PieceResumeData journal = map;
         if (journal != null && (unsyncedBytes > 0 || syncing)) {
-            FileWriter.force(path, false);
+            StoreFileMover.force(path, false);
             journal.prove(pieces(), Bitfield.none(metainfo.pieces().count()));
             unsyncedBytes = 0;
         }
@@ -160,7 +160,7 @@ final class StoreEntry {
         }
         IOException failure = null;
         try {
-            FileWriter.force(data, false);
+            StoreFileMover.force(data, false);
             uncache(written);
         } catch (IOException broken) {
             failure = broken;

@@ -59,7 +59,7 @@ final class StoreLock implements AutoCloseable {
             }
             lockFile.truncate(0);
             byte[] owner = Long.toString(ProcessHandle.current().pid()).getBytes(StandardCharsets.US_ASCII);
-            FileWriter.writeFully(lockFile, ByteBuffer.wrap(owner), 0, directory);
+            StoreFileMover.writeFully(lockFile, ByteBuffer.wrap(owner), 0, directory);
             return lockFile;
         } catch (Throwable failure) {
             lockFile.close();

@@ -16,12 +16,12 @@ import shoal.codec.swarm.Bitfield;
 
 /** Finds the layers that lie whole in a store's partial models. It is thread-safe, and blocks. */
 public final class StoredLayers {
-    private final ShardStore store;
+    private final ModelFileStore store;
 
     /** The pieces of each layer, since a header takes long to read. */
     private final Map<Hash256, List<Bitfield>> needs = new HashMap<>();
 
-    public StoredLayers(ShardStore store) {
+    public StoredLayers(ModelFileStore store) {
         this.store = store;
     }
 

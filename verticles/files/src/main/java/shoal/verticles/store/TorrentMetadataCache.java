@@ -23,11 +23,11 @@ import shoal.verticles.disk.AtomicFile;
  */
 public final class TorrentMetadataCache {
 
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final Path directory;
     private final Map<Hash256, TorrentInfo> hybrids = new ConcurrentHashMap<>();
 
-    TorrentMetadataCache(ShardStore store, Path directory) {
+    TorrentMetadataCache(ModelFileStore store, Path directory) {
         this.store = store;
         this.directory = directory;
     }

@@ -19,7 +19,7 @@ public final class V1TorrentUpgrade {
      * @param fetched has all of its pieces
      * @throws IOException if it is not the file that the torrent's or the link's v2 hash names; the pieces are deleted then
      */
-    public static StoredFile confirm(ShardStore store, StoredFile fetched) throws IOException {
+    public static StoredFile confirm(ModelFileStore store, StoredFile fetched) throws IOException {
         Metainfo standIn = fetched.metainfo();
         Metainfo.Provisional provisional = Objects.requireNonNull(standIn.provisional());
         Path bytes = provisional.length() == standIn.length() ? fetched.path() : cut(fetched, provisional);
@@ -39,8 +39,8 @@ public final class V1TorrentUpgrade {
     private static Path cut(StoredFile fetched, Metainfo.Provisional provisional) throws IOException {
         Path copy = fetched.path().resolveSibling(fetched.piecesRoot() + ".cut");
         Files.deleteIfExists(copy);
-        FileWriter.requireSpace(
-                FileWriter.directoryOf(copy),
+        StoreFileMover.requireSpace(
+                StoreFileMover.directoryOf(copy),
                 provisional.length(),
                 fetched.metainfo().name());
         try (FileChannel from = FileChannel.open(fetched.path(), StandardOpenOption.READ);
@@ -57,7 +57,7 @@ public final class V1TorrentUpgrade {
     }
 
     /** The whole file at this place, if it is the one that a provisional file would become. The store adopts it. */
-    public static Optional<StoredFile> adoptIfSame(ShardStore store, Metainfo standIn, Path place) throws IOException {
+    public static Optional<StoredFile> adoptIfSame(ModelFileStore store, Metainfo standIn, Path place) throws IOException {
         Metainfo.Provisional provisional = Objects.requireNonNull(standIn.provisional());
         if (!Files.isRegularFile(place) || Files.size(place) != provisional.length()) {
             return Optional.empty();

@@ -13,7 +13,7 @@ public interface BearerTokens {
 
     /** These tokens, but this one for the scheme, host and port of {@code origin}. */
     default BearerTokens with(URI origin, String token) {
-        return address -> WebClient.isSameOrigin(origin, address) ? token : tokenFor(address);
+        return address -> HttpDownloadClient.isSameOrigin(origin, address) ? token : tokenFor(address);
     }
 
     /**

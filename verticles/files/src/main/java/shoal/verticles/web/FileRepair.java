@@ -44,7 +44,7 @@ public final class FileRepair {
     }
 
     /** Downloads only the ranges that are wrong. */
-    public void from(RemoteFile origin, Duration timeout) throws IOException {
+    public void from(HttpRangeReader origin, Duration timeout) throws IOException {
         by(copy -> {
             Files.copy(file, copy);
             try (FileChannel out = FileChannel.open(copy, StandardOpenOption.WRITE)) {
@@ -58,8 +58,8 @@ public final class FileRepair {
         });
     }
 
-    private static ByteBuffer download(RemoteFile origin, ByteRange range, Duration timeout) throws IOException {
-        try (WebResponse response =
+    private static ByteBuffer download(HttpRangeReader origin, ByteRange range, Duration timeout) throws IOException {
+        try (HttpDownloadResponse response =
                 origin.get(Map.of("Range", "bytes=" + range.offset() + "-" + (range.end() - 1)), timeout)) {
             if (response.status() != 206) {
                 response.body().skipNBytes(range.offset());

@@ -130,7 +130,7 @@ final class ProxySettings {
         String host = address.getHost().toLowerCase(Locale.ROOT).replaceFirst("\\.$", "");
         boolean isLiteral = host.matches("[\\d.]+|\\[.*");
         return Stream.of(value("no_proxy").toLowerCase(Locale.ROOT).split("[,;\\s]+"))
-                .map(entry -> entry.replaceAll("^\\*?\\.|\\.$|:" + WebClient.port(address) + "$", ""))
+                .map(entry -> entry.replaceAll("^\\*?\\.|\\.$|:" + HttpDownloadClient.port(address) + "$", ""))
                 .anyMatch(entry ->
                         entry.equals("*") || (isLiteral ? isInRange(host, entry) : ("." + host).endsWith("." + entry)));
     }

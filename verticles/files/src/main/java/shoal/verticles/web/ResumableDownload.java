@@ -30,7 +30,7 @@ public final class ResumableDownload {
 
     private static final long RANGE_BYTES = 8L << 30;
 
-    private final RemoteFile remote;
+    private final HttpRangeReader remote;
     private final URI address;
     private final Duration timeout;
     private final long bytesPerSecond;
@@ -64,7 +64,7 @@ public final class ResumableDownload {
          * Sees a response before the partial file is touched, and may refuse it. If {@link #resume} answers differently afterwards,
          * the request is made again.
          */
-        void inspect(WebResponse response) throws IOException;
+        void inspect(HttpDownloadResponse response) throws IOException;
 
         /**
          * Accepts a response, or throws a {@link PermanentFailureException}.
@@ -87,8 +87,8 @@ public final class ResumableDownload {
     }
 
     /** @param bytesPerSecond at most; 0 for no limit */
-    public ResumableDownload(WebClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
-        this.remote = new RemoteFile(client, address);
+    public ResumableDownload(HttpDownloadClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
+        this.remote = new HttpRangeReader(client, address);
         this.address = address;
         this.timeout = timeout;
         this.bytesPerSecond = bytesPerSecond;
@@ -138,7 +138,7 @@ public final class ResumableDownload {
                 headers.put("If-Range", resume.validator);
             }
         }
-        try (WebResponse response = remote.get(headers, timeout)) {
+        try (HttpDownloadResponse response = remote.get(headers, timeout)) {
             boolean isRange = response.status() == 206;
             if (isRange && resume.offset > 0 && !continues(response, resume)) {
                 throw discard("the file there has changed");
@@ -183,7 +183,7 @@ public final class ResumableDownload {
     }
 
     /** Some servers ignore If-Range, and send a range of whatever version they have. */
-    private static boolean continues(WebResponse range, Resume resume) {
+    private static boolean continues(HttpDownloadResponse range, Resume resume) {
         return !range.isEncoded()
                 && (resume.validator.isEmpty()
                         || range.validator().isEmpty()
@@ -198,7 +198,7 @@ public final class ResumableDownload {
         return new IOException(reason);
     }
 
-    private long sizeOfWhole(WebResponse response, long offset) throws PermanentFailureException {
+    private long sizeOfWhole(HttpDownloadResponse response, long offset) throws PermanentFailureException {
         Matcher range = CONTENT_RANGE.matcher(response.header("Content-Range"));
         if (range.matches() && Long.parseLong(range.group(1)) == offset && Long.parseLong(range.group(2)) >= offset) {
             if (range.group(3).equals("*")) {
@@ -213,7 +213,7 @@ public final class ResumableDownload {
                 WebAddress.shown(address) + " answers another range than was asked for. Use another server.");
     }
 
-    private static long endOfRange(WebResponse response) {
+    private static long endOfRange(HttpDownloadResponse response) {
         Matcher range = CONTENT_RANGE.matcher(response.header("Content-Range"));
         return range.matches() ? Long.parseLong(range.group(2)) + 1 : Long.MAX_VALUE;
     }

@@ -74,9 +74,9 @@ public final class RetryPolicy {
             } else if (failures == 1) {
                 sleep(backoff); // One broken connection is not worth a word.
             } else {
-                waitFor(shorter(backoff, LOOK_AGAIN), "waiting for the network: " + WebClient.reason(failure));
+                waitFor(shorter(backoff, LOOK_AGAIN), "waiting for the network: " + HttpDownloadClient.reason(failure));
             }
-        } else if (failures >= attempts || WebClient.isUntrusted(failure)) {
+        } else if (failures >= attempts || HttpDownloadClient.isUntrusted(failure)) {
             throw failure;
         } else if (asked > MAX_WAIT_SECONDS) {
             throw new IOException(line, failure);

@@ -28,7 +28,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 class FileServerTest {
     private static final int SIZE = 200_001;
@@ -39,7 +39,7 @@ class FileServerTest {
     private final Vertx vertx = Vertx.vertx();
     private final HttpClient client = HttpClient.newHttpClient();
     private final byte[] bytes = new byte[SIZE];
-    private ShardStore store;
+    private ModelFileStore store;
     private Metainfo file;
     private Path path;
     private FileServerVerticle server;
@@ -47,7 +47,7 @@ class FileServerTest {
     @BeforeEach
     void start() throws IOException {
         new Random(5).nextBytes(bytes);
-        store = ShardStore.open(directory.resolve("store"), BlockHasher.plain());
+        store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain());
         path = Files.write(directory.resolve("a b+c.gguf"), bytes);
         file = store.adopt(path).metainfo();
         server = new FileServerVerticle(

@@ -32,10 +32,10 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.peer.TorrentPeer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.BearerTokens;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 @Timeout(60)
 class FileDownloadTest {
@@ -62,7 +62,7 @@ class FileDownloadTest {
     @Test
     void aRequestThatThrowsEndsItsTransfer() throws IOException {
         Vertx vertx = Vertx.vertx();
-        try (ShardStore store = ShardStore.open(directory, BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory, BlockHasher.plain())) {
             Promise<Object> cause = Promise.promise();
             vertx.runOnContext(_ -> {
                 var transfer = new PieceTransfer(
@@ -95,11 +95,11 @@ class FileDownloadTest {
                 List.of(),
                 List::of,
                 List.of(),
-                new WebClient(Map.of(), BearerTokens.NONE),
+                new HttpDownloadClient(Map.of(), BearerTokens.NONE),
                 Download.Settings.DEFAULT,
                 new RateLimit(RateLimit.orUnlimited(0), Pieces.BLOCK_SIZE));
         Vertx vertx = Vertx.vertx(new VertxOptions().setWorkerPoolSize(1));
-        try (ShardStore store = ShardStore.open(directory, BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory, BlockHasher.plain())) {
             StoredFile partial = store.begin(file);
             var wish = new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of());
             Context context = vertx.getOrCreateContext();

@@ -28,7 +28,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.web.BearerTokens;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 @Timeout(60)
 class WebSeedTest {
@@ -81,7 +81,7 @@ class WebSeedTest {
                     : LocalHub.status(exchange, 403, "X", "");
         };
         var server = new WebSeedClient(
-                new WebClient(Map.of(), BearerTokens.NONE), URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"), null);
+                new HttpDownloadClient(Map.of(), BearerTokens.NONE), URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"), null);
         for (int i = 0; i < 3; i++) {
             assertArrayEquals(new byte[] {bytes[i]}, server.range(metainfo, i, 1));
         }
@@ -148,6 +148,6 @@ class WebSeedTest {
 
     private WebSeedClient server(Map<String, String> environment) {
         URI folder = URI.create(host.endpoint().replace("//", "//me:secret@") + "/?secret");
-        return new WebSeedClient(new WebClient(environment, BearerTokens.NONE), folder, "m.gguf");
+        return new WebSeedClient(new HttpDownloadClient(environment, BearerTokens.NONE), folder, "m.gguf");
     }
 }

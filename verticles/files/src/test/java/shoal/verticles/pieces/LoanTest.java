@@ -33,7 +33,7 @@ import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** A lent prefix travels like any file, but only to a peer that may compute, and nobody else hears of it. */
@@ -43,7 +43,7 @@ class LoanTest {
     @TempDir
     Path directory;
 
-    private Hash256 lend(ShardStore store) throws IOException {
+    private Hash256 lend(ModelFileStore store) throws IOException {
         var bytes = new byte[200_000];
         new Random(1).nextBytes(bytes);
         Peer.write(directory.resolve(NAME), bytes);
@@ -82,7 +82,7 @@ class LoanTest {
             }
             assertEquals(List.of(), told);
         }
-        try (ShardStore again = ShardStore.open(directory.resolve("taker"), BlockHasher.plain())) {
+        try (ModelFileStore again = ModelFileStore.open(directory.resolve("taker"), BlockHasher.plain())) {
             assertEquals(Optional.empty(), again.find(root));
             assertFalse(Files.exists(again.shardsDirectory().resolve(NAME)));
         }
@@ -91,7 +91,7 @@ class LoanTest {
     @Test
     void itsHashIsNotEnoughForAMemberThatOnlyAsks() throws IOException {
         Vertx vertx = Vertx.vertx();
-        try (ShardStore store = ShardStore.open(directory.resolve("lender"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory.resolve("lender"), BlockHasher.plain())) {
             QuicEndpoint lender = member(vertx, Right.COMPUTE);
             Peer.await(vertx.deployVerticle(new PieceServerVerticle(
                     lender,

@@ -34,14 +34,14 @@ import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** What one process has: its own Vert.x, endpoint, store, piece server and piece fetcher, on loopback. */
 final class Peer implements AutoCloseable {
     final Vertx vertx = Vertx.vertx();
     final CommandBus bus = CommandBus.install(vertx);
     final Path root;
-    final ShardStore store;
+    final ModelFileStore store;
     final QuicEndpoint endpoint;
     final PieceServerVerticle server;
     final Profile profile;
@@ -69,7 +69,7 @@ final class Peer implements AutoCloseable {
         }
         profile = reader.read();
         try {
-            store = ShardStore.open(root, BlockHasher.plain());
+            store = ModelFileStore.open(root, BlockHasher.plain());
             store.limit(profile.store().quotaBytes());
         } catch (IOException failure) {
             throw new UncheckedIOException(failure);

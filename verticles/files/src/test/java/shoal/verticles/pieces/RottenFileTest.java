@@ -44,7 +44,7 @@ import shoal.verticles.store.CorruptPieces;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.Rot;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** Stored files whose bytes change while their size and time stay. */
@@ -271,7 +271,7 @@ class RottenFileTest {
 
     @Test
     void aUsersFileInUseThatIsWrittenOverIsFoundOnceAndATouchedOneIsNot() throws IOException {
-        try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain())) {
             PieceVerifier integrity = store.integrity();
             integrity.onDamage(found::add);
             StoredFile file = store.adopt(usersCopy);
@@ -293,7 +293,7 @@ class RottenFileTest {
     @Tag("deep")
     @Tag("transfers")
     void anOverwrittenFileIsFoundAlsoIfTheBackgroundCheckCameFirst() throws IOException {
-        try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain())) {
             StoredFile file = store.adopt(usersCopy);
             store.hold(file.piecesRoot(), "a stage");
             store.integrity().use(file.piecesRoot(), file.verified());
@@ -309,7 +309,7 @@ class RottenFileTest {
     @Tag("deep")
     @Tag("transfers")
     void anOverwrittenFileIsFoundAlsoIfItsLinkWasDeletedMeanwhile() throws IOException {
-        try (ShardStore store = ShardStore.open(directory.resolve("store"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain())) {
             Path link = Files.createSymbolicLink(directory.resolve("link.gguf"), usersCopy);
             StoredFile file = store.adopt(link);
             store.hold(file.piecesRoot(), "a stage");

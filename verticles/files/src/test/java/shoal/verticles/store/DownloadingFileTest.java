@@ -34,7 +34,7 @@ class DownloadingFileTest {
     private final byte[] bytes = new byte[4 * PIECE + 9];
     private final List<String> wishes = new ArrayList<>();
     private Metainfo file;
-    private ShardStore store;
+    private ModelFileStore store;
     private DownloadingFile arrival;
 
     @BeforeEach
@@ -43,7 +43,7 @@ class DownloadingFileTest {
         var tree = new MerkleTree(Pieces.of(bytes.length));
         tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
         file = Metainfo.of("shard-0.gguf", tree.finish());
-        store = ShardStore.open(directory.resolve("store"), BlockHasher.plain());
+        store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain());
         store.begin(file);
         arrival = store.arrival(file.piecesRoot(), (first, count) -> wishes.add(first + "+" + count));
     }

@@ -70,7 +70,7 @@ class FileHasherTest {
     }
 
     private static FileHasher.Source source(FileChannel channel, Path file) {
-        return (offset, target) -> FileWriter.readFully(channel, target, offset, file);
+        return (offset, target) -> StoreFileMover.readFully(channel, target, offset, file);
     }
 
     @Test

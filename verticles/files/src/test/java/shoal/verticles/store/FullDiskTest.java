@@ -20,7 +20,7 @@ class FullDiskTest {
         Metainfo file =
                 new FileHasher(BlockHasher.plain()).hash(Files.write(directory.resolve("file"), new byte[1 << 20]));
         Path root = directory.toRealPath().resolve("store");
-        ShardStore store = ShardStore.open(root, BlockHasher.plain());
+        ModelFileStore store = ModelFileStore.open(root, BlockHasher.plain());
         store.begin(file);
         assertTrue(store.write(
                 file.piecesRoot(), 0, ByteBuffer.allocate(file.pieces().sizeOf(0))));
@@ -28,7 +28,7 @@ class FullDiskTest {
             assertThrows(IOException.class, store::close);
         }
         assertThrows(IOException.class, () -> store.begin(file), "a late download must not write into a closed store");
-        try (ShardStore again = ShardStore.open(root, BlockHasher.plain())) {
+        try (ModelFileStore again = ModelFileStore.open(root, BlockHasher.plain())) {
             assertEquals(
                     1, again.find(file.piecesRoot()).orElseThrow().verified().count());
         }

@@ -12,15 +12,15 @@ import shoal.verticles.disk.UnderWindowsRules;
 import shoal.verticles.disk.WindowsFileSystem;
 
 @UnderWindowsRules
-class ShardStoreOnWindowsTest extends ShardStoreTest {
+class ShardStoreOnWindowsTest extends ModelFileStoreTest {
     @Test
     void anotherProcessLearnsWhoHasTheStore() throws IOException {
-        try (ShardStore store = ShardStore.open(directory, BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(directory, BlockHasher.plain())) {
             Path seenByAnother = WindowsFileSystem.of(store.root());
             String owner = "another Shoal (process " + ProcessHandle.current().pid() + ")";
-            assertEquals(owner, StoreCatalog.open(seenByAnother, seenByAnother).openIn());
+            assertEquals(owner, OfflineStoreListing.open(seenByAnother, seenByAnother).openIn());
             IOException inUse =
-                    assertThrows(IOException.class, () -> ShardStore.open(seenByAnother, BlockHasher.plain()));
+                    assertThrows(IOException.class, () -> ModelFileStore.open(seenByAnother, BlockHasher.plain()));
             assertTrue(inUse.getMessage().contains(owner), inUse.getMessage());
         }
     }

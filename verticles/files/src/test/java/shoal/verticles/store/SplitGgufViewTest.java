@@ -37,7 +37,7 @@ class SplitGgufViewTest {
                 .map(size -> new TensorInfo("t" + size, List.of(size), GgmlType.F32, 0))
                 .toList();
         byte[] whole = file(new LinkedHashMap<>(), tensors);
-        try (ShardStore store = ShardStore.open(folder.resolve("store"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(folder.resolve("store"), BlockHasher.plain())) {
             var parts = new ArrayList<Hash256>();
             for (int part = 0; part < 2; part++) {
                 var keys = new LinkedHashMap<String, MetadataValue>();
@@ -81,7 +81,7 @@ class SplitGgufViewTest {
             Files.write(
                     folder.resolve("m-0000" + (part + 1) + "-of-00002.gguf"), file(keys, List.of(tensors.get(part))));
         }
-        try (ShardStore store = ShardStore.open(folder.resolve("store"), BlockHasher.plain())) {
+        try (ModelFileStore store = ModelFileStore.open(folder.resolve("store"), BlockHasher.plain())) {
             Hash256 root = store.adopt(Files.write(folder.resolve("whole"), file(new LinkedHashMap<>(), tensors)))
                     .piecesRoot();
             var localFileFinder = new LocalFileFinder(store, List.of(folder));
@@ -90,7 +90,7 @@ class SplitGgufViewTest {
                     Objects.requireNonNull(localFileFinder.joinedSet("m.gguf", root)).path());
             assertNull(localFileFinder.joinedSet("m.gguf", Hash256.ZERO));
 
-            try (ShardStore bare = ShardStore.open(folder.resolve("bare"), BlockHasher.plain())) {
+            try (ModelFileStore bare = ModelFileStore.open(folder.resolve("bare"), BlockHasher.plain())) {
                 new LocalFileFinder(bare, List.of(folder)).takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(140_000, 9)));
                 assertEquals(
                         List.of(new ByteRange(0, 65_536), new ByteRange(131_072, 65_536)),

@@ -32,12 +32,12 @@ class UsersOwnFilesTest {
     @TempDir
     Path root;
 
-    private ShardStore store;
+    private ModelFileStore store;
     private Path own;
 
     @BeforeEach
     void open() throws IOException {
-        store = ShardStore.open(root, BlockHasher.plain());
+        store = ModelFileStore.open(root, BlockHasher.plain());
         own = store.shardsDirectory().resolve("a.gguf");
     }
 
@@ -98,17 +98,17 @@ class UsersOwnFilesTest {
     void rmOnlyForgetsItWhetherOrNotTheStoreIsOpen() throws IOException {
         copyIn(1);
         Path fetched = store.settle(fetch("b.gguf", 2)).path();
-        StoreCatalog running = StoreCatalog.open(root, store.shardsDirectory());
+        OfflineStoreListing running = OfflineStoreListing.open(root, store.shardsDirectory());
         assertThrows(IOException.class, () -> running.remove(running.find("a.gguf")));
         store.close();
 
-        StoreCatalog stopped = StoreCatalog.open(root, store.shardsDirectory());
+        OfflineStoreListing stopped = OfflineStoreListing.open(root, store.shardsDirectory());
         stopped.remove(stopped.find("a.gguf"));
         stopped.remove(stopped.find("b.gguf"));
 
         assertArrayEquals(bytes(1), Files.readAllBytes(own));
         assertFalse(Files.exists(fetched));
-        store = ShardStore.open(root, BlockHasher.plain());
+        store = ModelFileStore.open(root, BlockHasher.plain());
     }
 
     @Test
@@ -116,7 +116,7 @@ class UsersOwnFilesTest {
         Hash256 fetched = copyIn(1);
         store.close();
         Files.createFile(Files.createDirectories(root.resolve("fetched")).resolve(fetched.toHex()));
-        store = ShardStore.open(root, BlockHasher.plain());
+        store = ModelFileStore.open(root, BlockHasher.plain());
         store.remove(fetched);
         assertFalse(Files.exists(own));
     }
@@ -129,7 +129,7 @@ class UsersOwnFilesTest {
         if (!hadMarks) {
             Files.delete(root.resolve("written"));
         }
-        store = ShardStore.open(root, BlockHasher.plain());
+        store = ModelFileStore.open(root, BlockHasher.plain());
         store.takeOverUnmarked();
         store.remove(file);
         assertEquals(hadMarks, Files.exists(own));

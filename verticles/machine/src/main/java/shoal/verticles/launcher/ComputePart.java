@@ -37,7 +37,7 @@ import shoal.verticles.prefix.PrefixVerticle;
 import shoal.verticles.projector.ProjectorVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** A machine's kernels, and the verticles that compute with them. They can be replaced while the rest of the machine runs. It blocks. */
@@ -60,7 +60,7 @@ final class ComputePart {
     private volatile boolean hasStarted;
     private volatile CompletableFuture<CommandVerticle.Offer> offer = new CompletableFuture<>();
 
-    ComputePart(Machine machine, Machine.Probes probes, ShardStore files) {
+    ComputePart(Machine machine, Machine.Probes probes, ModelFileStore files) {
         this.machine = machine;
         this.probes = probes;
         stages = open(machine.profile());
@@ -98,7 +98,7 @@ final class ComputePart {
     }
 
     /** A node that is pinned to a shard and has its file is ready before any peer knows of it. */
-    void loadPinnedShard(ShardStore files) throws IOException {
+    void loadPinnedShard(ModelFileStore files) throws IOException {
         Integer pinned = machine.profile().shard().id();
         if (pinned == null) {
             return;
@@ -141,7 +141,7 @@ final class ComputePart {
         Machine.Running running = machine.running();
         QuicEndpoint quic = running.peers();
         CommandBus bus = running.bus();
-        ShardStore files = running.store();
+        ModelFileStore files = running.store();
         PeerNetwork probed = probes.peers().apply(quic);
         StageRegistry host = stages;
         host.guardBy(files.integrity()::findOverwritten);

@@ -29,7 +29,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EnvelopeStreams;
+import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
@@ -38,7 +38,7 @@ import shoal.verticles.config.Variable;
 import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
-import shoal.verticles.gpu.GpuDesk;
+import shoal.verticles.gpu.GpuAdminHandler;
 import shoal.verticles.gpu.GpuState;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
@@ -47,14 +47,14 @@ import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.EventLoopWatch;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.TorrentMetadataCache;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.trace.Tracer;
 
 /**
  * One machine of a swarm, which is all that {@code up}, {@code join} or a role runs. Its {@link Membership} says which {@link Part}s it has.
  * It takes nothing from the process, so a JVM can have several.
  */
-public final class Machine implements AutoCloseable, GpuDesk.Kernels {
+public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
     private static final Logger LOG = LoggerFactory.getLogger(Machine.class);
     private static final Duration STEP = Duration.ofSeconds(60);
     private static final int TERMINATED = 143;
@@ -70,7 +70,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private final CompletableFuture<Boolean> startEnded = new CompletableFuture<>();
     private final Object changing = new Object();
     private volatile Profile profile;
-    private @Nullable ShardStore store;
+    private @Nullable ModelFileStore store;
     private volatile @Nullable ComputePart compute;
     private @Nullable ProcessBus processBus;
     private volatile @Nullable LocalCoordinators coordinators;
@@ -83,7 +83,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private volatile @Nullable OwnTracker tracker;
 
     /** What further verticles of this machine need. */
-    public record Running(QuicEndpoint peers, CommandBus bus, ShardStore store) {
+    public record Running(QuicEndpoint peers, CommandBus bus, ModelFileStore store) {
         /** Returns the deployment's id. */
         public String deploy(Deployable verticle) {
             return await(peers.vertx().deployVerticle(verticle));
@@ -171,8 +171,8 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
     private void openStoreAndKernels() throws IOException {
         BlockHashers.Choice hashing = BlockHashers.choice();
         LOG.info("[HASH] SHA-256 of blocks by {} ({})", hashing.hasher().name(), hashing.reason());
-        ShardStore files =
-                ShardStore.open(profile.store().directoryPath(), profile.store().shardsPath(), hashing.hasher());
+        ModelFileStore files =
+                ModelFileStore.open(profile.store().directoryPath(), profile.store().shardsPath(), hashing.hasher());
         store = files;
         membership.limit(files, profile.store().quotaBytes());
         if (has(Part.COMPUTE)) {
@@ -207,7 +207,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
                 environment.sockets()));
         var now = new Running(quic, bus, Objects.requireNonNull(store));
         running = now;
-        EnvelopeStreams streams = started.carry(now);
+        QuicCommandTransport streams = started.carry(now);
         busOpener = () -> started.open(now, streams);
         if (entry.bus() == Membership.Bus.ON_DEMAND) {
             quic.openBusOnDemand(busOpener);
@@ -517,7 +517,7 @@ public final class Machine implements AutoCloseable, GpuDesk.Kernels {
         }
         tracer.close();
         tracer = Tracer.OFF;
-        ShardStore files = store;
+        ModelFileStore files = store;
         store = null;
         if (files != null) {
             try {

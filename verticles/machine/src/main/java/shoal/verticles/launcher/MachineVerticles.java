@@ -42,7 +42,7 @@ import shoal.verticles.prefix.RemotePrefillVerticle;
 import shoal.verticles.push.PushVerticle;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.scrub.ScrubVerticle;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.swarmstate.ClusterStateVerticle;
 import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.wake.WakeVerticle;
@@ -58,7 +58,7 @@ final class MachineVerticles {
     private final Role role;
     private final QuicEndpoint quic;
     private final CommandBus bus;
-    private final ShardStore files;
+    private final ModelFileStore files;
     private final @Nullable ComputePart compute;
     private final @Nullable OwnTracker tracker;
 

@@ -17,7 +17,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerAuthorizer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** How a {@link Machine} belongs to its swarm: by a role's profile, or by a roster. The steps of a start stand in their order. */
 public interface Membership {
@@ -61,7 +61,7 @@ public interface Membership {
     boolean handsOver();
 
     /** @param quotaBytes 0 if the user has set none */
-    void limit(ShardStore store, long quotaBytes) throws IOException;
+    void limit(ModelFileStore store, long quotaBytes) throws IOException;
 
     /** Finds the way into the swarm. @param configured as the profile has it, without a word from any peer */
     Entry enter(Machine machine, Entry configured, Identity identity, SavedRoutingTable table)

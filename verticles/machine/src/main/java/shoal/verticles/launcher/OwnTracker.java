@@ -24,7 +24,7 @@ import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.store.TorrentMetadataCache;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.tracker.TrackerVerticle;
 
@@ -85,7 +85,7 @@ public record OwnTracker(List<URI> addresses, List<URI> forSeeder, boolean isLoo
     public void tellLinks(
             Vertx vertx,
             CommandBus bus,
-            ShardStore store,
+            ModelFileStore store,
             Function<TorrentMetadataCache.Variants, TorrentLink> version,
             Consumer<TorrentLink> listener) {
         Set<Hash256> told = ConcurrentHashMap.newKeySet();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.disk.AtomicFile;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -58,7 +58,7 @@ public record PidFile(
                             : null);
             // After a power cut the note is still there, and its number may be another program's.
             boolean runs = ProcessHandle.of(note.pid()).isPresent()
-                    && !StoreCatalog.open(store, store).openIn().isEmpty();
+                    && !OfflineStoreListing.open(store, store).openIn().isEmpty();
             return runs ? Optional.of(note) : Optional.empty();
         } catch (JacksonException | MalformedException | IllegalArgumentException damaged) {
             return Optional.empty();

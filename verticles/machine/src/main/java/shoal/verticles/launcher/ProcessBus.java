@@ -16,7 +16,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.BusBridge;
 import shoal.verticles.bus.ClusteredEventBus;
-import shoal.verticles.bus.EnvelopeStreams;
+import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -97,9 +97,9 @@ final class ProcessBus {
     }
 
     /** Has envelopes carried, by the bus where it reaches and by QUIC elsewhere. */
-    EnvelopeStreams carry(Machine.Running process) {
+    QuicCommandTransport carry(Machine.Running process) {
         QuicEndpoint quic = process.peers();
-        var streams = new EnvelopeStreams(
+        var streams = new QuicCommandTransport(
                 quic,
                 process.bus(),
                 profile.cluster().name(),
@@ -116,7 +116,7 @@ final class ProcessBus {
         return streams;
     }
 
-    private void attach(Machine.Running process, EnvelopeStreams streams, ClusteredEventBus joined, OwnAddresses.Choice own) {
+    private void attach(Machine.Running process, QuicCommandTransport streams, ClusteredEventBus joined, OwnAddresses.Choice own) {
         QuicEndpoint quic = process.peers();
         process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
         quic.askForBus();
@@ -132,7 +132,7 @@ final class ProcessBus {
     }
 
     /** Founds the bus, once. If that fails, roles take their commands by QUIC. Any thread may call it. */
-    synchronized Future<?> open(Machine.Running process, EnvelopeStreams streams) {
+    synchronized Future<?> open(Machine.Running process, QuicCommandTransport streams) {
         if (opening == null) {
             Promise<ClusteredEventBus> founded = Promise.promise();
             // On a worker, the second Vert.x and its verticles would be tied to the caller's context.
@@ -150,7 +150,7 @@ final class ProcessBus {
         return opening;
     }
 
-    private ClusteredEventBus found(Machine.Running process, EnvelopeStreams streams) throws IOException {
+    private ClusteredEventBus found(Machine.Running process, QuicCommandTransport streams) throws IOException {
         OwnAddresses.Choice own = new OwnAddresses(profile).choose(null);
         // The bus carries commands, and loopback is open to every account and every forwarder.
         ClusteredEventBus joined =

@@ -18,7 +18,7 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.peer.PeerAuthorizer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** A rendezvous, node or coordinator, which asks the bootstrap of its profile for the way into its cluster. */
 public final class RoleMembership implements Membership {
@@ -71,7 +71,7 @@ public final class RoleMembership implements Membership {
     }
 
     @Override
-    public void limit(ShardStore store, long quotaBytes) throws IOException {
+    public void limit(ModelFileStore store, long quotaBytes) throws IOException {
         store.limit(quotaBytes);
         if (quotaBytes > 0) {
             store.takeOverUnmarked();

@@ -14,7 +14,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.launcher.JoinCheck.Finding;
-import shoal.verticles.quic.NetworkFacts;
+import shoal.verticles.quic.NatProbeResult;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks a relay what this network allows, and says what follows from it. */
@@ -64,7 +64,7 @@ public final class RouterCheck {
                 environment.localSecret());
     }
 
-    static List<Finding> findings(Endpoint relay, NetworkFacts facts) {
+    static List<Finding> findings(Endpoint relay, NatProbeResult facts) {
         boolean tcp = facts.tcpFailure().isEmpty();
         if (facts.outer() == null) {
             return List.of(

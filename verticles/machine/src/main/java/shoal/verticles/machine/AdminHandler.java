@@ -25,9 +25,9 @@ import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
-import shoal.verticles.gpu.GpuDesk;
+import shoal.verticles.gpu.GpuAdminHandler;
 import shoal.verticles.identity.LocalProof;
-import shoal.verticles.install.ProgramDesk;
+import shoal.verticles.install.ProgramDistributor;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.CacheClearing;
@@ -57,8 +57,8 @@ final class AdminHandler extends VerticleBase {
 
     private final Machine machine;
     private final CapacitySurvey survey;
-    private final ProgramDesk programs;
-    private final GpuDesk gpu;
+    private final ProgramDistributor programs;
+    private final GpuAdminHandler gpu;
     private final Machine.Running node;
     private final LocalSwarmRecords book;
     private final SwarmView view;
@@ -80,8 +80,8 @@ final class AdminHandler extends VerticleBase {
         node = machine.running();
         survey = new CapacitySurvey(node, () -> machine.profile().compute().threadCount(), book);
         this.book = book;
-        programs = new ProgramDesk(node.peers(), node.bus(), book);
-        gpu = new GpuDesk(node.peers().vertx(), machine.environment(), store, machine);
+        programs = new ProgramDistributor(node.peers(), node.bus(), book);
+        gpu = new GpuAdminHandler(node.peers().vertx(), machine.environment(), store, machine);
         this.view = view;
         this.departure = departure;
         this.drain = drain;

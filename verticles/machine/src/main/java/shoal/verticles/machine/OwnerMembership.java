@@ -30,7 +30,7 @@ import shoal.verticles.link.LinkVerticle;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** The machine of {@code shoal up} also seeds the models, and keeps the swarm reachable. */
@@ -134,7 +134,7 @@ public final class OwnerMembership extends RosterMembership {
     /** The hybrid torrent of a file that this process seeds, by the file's name. It may be called from any thread. */
     private Future<TorrentLink> linkOf(String name) {
         Machine.Running now = machine().running();
-        ShardStore files = now.store();
+        ModelFileStore files = now.store();
         return now.peers()
                 .vertx()
                 .executeBlocking(

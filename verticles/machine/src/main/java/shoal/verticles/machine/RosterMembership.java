@@ -43,12 +43,12 @@ import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.Part;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.models.ModelsVerticle;
+import shoal.verticles.models.ModelStorageVerticle;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** What the machines of {@code up} and {@code join} have in common: a roster decides their parts, their relays and their coordinators. */
 public abstract sealed class RosterMembership implements Membership permits OwnerMembership, InvitedMembership {
@@ -157,7 +157,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     }
 
     @Override
-    public void limit(ShardStore store, long quotaBytes) throws IOException {
+    public void limit(ModelFileStore store, long quotaBytes) throws IOException {
         store.limit(quotaBytes);
         if (quotaBytes == 0) {
             store.keepReserve();
@@ -217,7 +217,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         });
         addresses = watch;
         watch.start();
-        node.deploy(new ModelsVerticle(
+        node.deploy(new ModelStorageVerticle(
                 environment,
                 node.peers(),
                 node.bus(),

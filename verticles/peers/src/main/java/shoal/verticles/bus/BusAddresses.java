@@ -229,11 +229,11 @@ public final class BusAddresses {
     public static final Ask<JobMessage.Tokenize, JobMessage.Tokenized> TOKENIZE = Ask.ofCoordinator("local.tokenize");
 
     /** The coordinator answers. */
-    public static final Ask<ExpertPredictorMessage.AnnouncePrompt, ExpertPredictorMessage.ExpertPredictorReport> ANNOUNCE_PROMPT =
+    public static final Ask<ExpertPredictorQuery.AnnouncePrompt, ExpertPredictorQuery.ExpertPredictorReport> ANNOUNCE_PROMPT =
             Ask.ofCoordinator("local.announce-prompt");
 
     /** The coordinator answers. */
-    public static final Ask<ExpertPredictorMessage.AskExpertPredictor, ExpertPredictorMessage.ExpertPredictorReport> GATEKEEPER =
+    public static final Ask<ExpertPredictorQuery.AskExpertPredictor, ExpertPredictorQuery.ExpertPredictorReport> GATEKEEPER =
             Ask.ofCoordinator("local.gatekeeper");
 
     /** The coordinator answers. */
@@ -341,7 +341,7 @@ public final class BusAddresses {
     public static final Ask<Order<?>, Reply> ORDER = new Ask<>("local.order");
 
     /** A person's link gives a device its key. */
-    public static final Ask<EntranceMessage.RedeemLink, EntranceMessage.DeviceKey> REDEEM_LINK = new Ask<>("local.redeem-link");
+    public static final Ask<PageAccessMessage.RedeemLink, PageAccessMessage.DeviceKey> REDEEM_LINK = new Ask<>("local.redeem-link");
 
     /** Another member asks what this machine can hold, and how fast it is. */
     public static final Ask<MemberOrder.Capacity, Reply.Capacity> CAPACITY = new Ask<>("local.capacity");
@@ -358,10 +358,10 @@ public final class BusAddresses {
      * A machine with a page answers once its listeners agree with its people and its address. Ask with true after adding a person here:
      * an administrator then makes the swarm's authority, if there is none.
      */
-    public static final Ask<Boolean, EntranceMessage.Entrance> ENTRANCE = new Ask<>("local.entrance");
+    public static final Ask<Boolean, PageAccessMessage.Entrance> ENTRANCE = new Ask<>("local.entrance");
 
     /** Another member tells where it serves the page, and may ask for a certificate. */
-    public static final Ask<EntranceMessage.EntranceOrder, MemberOrder.Entrance> ENTRANCE_ORDER =
+    public static final Ask<PageAccessMessage.EntranceOrder, MemberOrder.Entrance> ENTRANCE_ORDER =
             new Ask<>("local.entrance-order");
 
     /** The inference stage measures its bytes per second for the tensor type of this name. */

@@ -58,7 +58,7 @@ public final class CommandBus {
 
     /** What all views of one process's bus have in common. */
     private static final class Shared {
-        volatile @Nullable EnvelopeStreams streams;
+        volatile @Nullable QuicCommandTransport streams;
         volatile @Nullable BusBridge bridge;
         volatile List<Integer> coordinators = List.of(0);
     }
@@ -129,7 +129,7 @@ public final class CommandBus {
 
     // ------------------------------------------------------------------------------------- between machines
 
-    void carryBy(EnvelopeStreams carrier) {
+    void carryBy(QuicCommandTransport carrier) {
         shared.streams = carrier;
     }
 
@@ -143,7 +143,7 @@ public final class CommandBus {
      */
     public Future<String> request(NodeId to, String envelope, Duration timeout) {
         requireSmall(envelope);
-        EnvelopeStreams carrier = shared.streams;
+        QuicCommandTransport carrier = shared.streams;
         if (carrier != null && carrier.carries(to)) {
             return carrier.request(to, envelope, timeout);
         }
@@ -194,7 +194,7 @@ public final class CommandBus {
         if (shared.bridge instanceof BusBridge bridge) {
             bridge.broadcast(envelope);
         }
-        EnvelopeStreams carrier = shared.streams;
+        QuicCommandTransport carrier = shared.streams;
         if (carrier != null) {
             carrier.broadcast(envelope);
         }

@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.command.CommandException;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.member.Member;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -104,7 +104,7 @@ public record CacheClearing(PeerNetwork peers, CommandBus bus, LocalSwarmRecords
     private Future<Outcome> tell(Member member) {
         return peers.connect(member.id())
                 .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
-                .compose(peer -> peer.has(Extension.KV)
+                .compose(peer -> peer.has(ProtocolExtension.KV)
                         ? bus.ask(BusAddresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED)
                         : Future.succeededFuture(Outcome.OLDER))
                 .otherwise(Outcome.PENDING);

@@ -35,7 +35,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.order.MemberOrder;
@@ -315,7 +315,7 @@ public final class MembershipVerticle extends VerticleBase {
             case MemberOrder.CancelRequests order -> bus.ask(BusAddresses.CANCEL_REQUESTS, order);
             case MemberOrder.Entrance order -> {
                 older.hear(peer, order);
-                yield bus.ask(BusAddresses.ENTRANCE_ORDER, new EntranceMessage.EntranceOrder(peer.id(), order));
+                yield bus.ask(BusAddresses.ENTRANCE_ORDER, new PageAccessMessage.EntranceOrder(peer.id(), order));
             }
             case MemberOrder.People order ->
                 vertx.executeBlocking(

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import shoal.codec.command.CommandException;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
@@ -23,17 +23,17 @@ record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessag
     /** The administrator's side. It blocks. */
     Reply.PeopleNews answer(PeerConnection peer, MemberOrder.People wish, String ticket) throws IOException {
         messages.hear(peer, wish.lists(), null);
-        EntranceMessage.DeviceKey given = redeemHere(ticket, Objects.requireNonNullElse(wish.device(), ""));
+        PageAccessMessage.DeviceKey given = redeemHere(ticket, Objects.requireNonNullElse(wish.device(), ""));
         return new Reply.PeopleNews(given.key(), given.name(), messages.lists(), null);
     }
 
-    private EntranceMessage.DeviceKey redeemHere(String ticket, String device) throws IOException {
+    private PageAccessMessage.DeviceKey redeemHere(String ticket, String device) throws IOException {
         PeopleKeys.Given given = new PeopleKeys(book.people()).redeem(ticket, device);
-        return new EntranceMessage.DeviceKey(given.secret(), given.person().name());
+        return new PageAccessMessage.DeviceKey(given.secret(), given.person().name());
     }
 
     /** Completes once this machine takes the key. */
-    Future<EntranceMessage.DeviceKey> redeem(EntranceMessage.RedeemLink wish) {
+    Future<PageAccessMessage.DeviceKey> redeem(PageAccessMessage.RedeemLink wish) {
         if (book.isAdministrator()) {
             return peers.vertx().executeBlocking(() -> redeemHere(wish.ticket(), wish.device()), false);
         }
@@ -49,7 +49,7 @@ record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessag
                         .sendTo(peer, TIMEOUT)
                         .compose(told -> peers.vertx().executeBlocking(() -> {
                             messages.hear(peer, told.lists(), null);
-                            return new EntranceMessage.DeviceKey(
+                            return new PageAccessMessage.DeviceKey(
                                     Objects.requireNonNull(told.key()), Objects.requireNonNull(told.name()));
                         })))
                 .recover(

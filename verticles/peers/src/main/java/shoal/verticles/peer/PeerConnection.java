@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
@@ -39,7 +39,7 @@ public interface PeerConnection {
     /** Whether the peer named the feature in its hello or welcome. */
     boolean has(Feature feature);
 
-    boolean has(Extension extension);
+    boolean has(ProtocolExtension extension);
 
     /** In a cluster without memberships, every admitted peer has {@link Right#COORDINATE}. */
     Right right();

@@ -24,7 +24,7 @@ import shoal.verticles.peer.AddressScopes;
 
 /**
  * One attempt to reach a peer on all hints and relays side by side. Each makes its own TLS handshake, and only a connection with the
- * right id says hello. A member, or a process that has relays, dials hints on a {@link Link} first, so that the connection can change its route
+ * right id says hello. A member, or a process that has relays, dials hints on a {@link MigratingPath} first, so that the connection can change its route
  * later; plain QUIC follows for peers that know no links. On the endpoint's event loop.
  */
 final class DialRace {
@@ -57,10 +57,10 @@ final class DialRace {
     private final Promise<QuicPeer> outcome = Promise.promise();
     private final Set<Endpoint> hints = new HashSet<>();
     private final Set<Route> relays = new HashSet<>();
-    private final List<Link> dialling = new ArrayList<>();
+    private final List<MigratingPath> dialling = new ArrayList<>();
     private final List<Runnable> publicHints = new ArrayList<>();
     private final ArrayDeque<Ready> ready = new ArrayDeque<>();
-    private final Set<Link> mayKnow = new HashSet<>();
+    private final Set<MigratingPath> mayKnow = new HashSet<>();
     private @Nullable Throwable failure;
     private long leadMillis;
     private int running;
@@ -69,7 +69,7 @@ final class DialRace {
     private record Ready(
             QuicConnection connection,
             Endpoint target,
-            @Nullable Link link) {}
+            @Nullable MigratingPath link) {}
 
     /** @param idPrefix empty for any peer at the hints */
     DialRace(NatTraversal routing, byte[] idPrefix, BiFunction<QuicConnection, Endpoint, Future<QuicPeer>> greet) {
@@ -79,7 +79,7 @@ final class DialRace {
         this.mark = idPrefix.length == 0 ? null : Mark.of(idPrefix);
         this.greet = greet;
         outcome.future().onComplete(_ -> {
-            dialling.forEach(Link::close);
+            dialling.forEach(MigratingPath::close);
             while (!ready.isEmpty()) {
                 discard(ready.remove());
             }
@@ -117,11 +117,11 @@ final class DialRace {
     }
 
     private void throughRelay(Mark peer, Route route) {
-        RelayAccess relay = routing.relay(route);
+        RelayHandle relay = routing.relay(route);
         if (relay == null) {
             return;
         }
-        Link link = newLink(peer, route);
+        MigratingPath link = newLink(peer, route);
         mayKnow.add(link);
         link.onUnknown(() -> {
             mayKnow.remove(link);
@@ -151,10 +151,10 @@ final class DialRace {
             return;
         }
         Runnable dial = () -> {
-            Link link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
+            MigratingPath link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
             handshake(hint, link.alias(), link);
             after(routing.prefersLinks() ? MEMBERS_PLAIN_AFTER_MILLIS : PLAIN_AFTER_MILLIS, () -> {
-                if (dialling.stream().noneMatch(Link::isHeard) && ready.isEmpty() && !greets) {
+                if (dialling.stream().noneMatch(MigratingPath::isHeard) && ready.isEmpty() && !greets) {
                     fallBack(peer, hint, address);
                 } else {
                     after(PUBLIC_AFTER_MILLIS, () -> fallBack(peer, hint, address));
@@ -178,7 +178,7 @@ final class DialRace {
         run(() -> dialler.handshake(hint, address).compose(connection -> {
             boolean triesAgain = routing.prefersLinks() && !greets && !outcome().isComplete();
             if (triesAgain) {
-                Link link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
+                MigratingPath link = newLink(peer, new Route.Direct(Ip.endpoint(address)));
                 handshake(hint, link.alias(), link);
             }
             return arrived(new Ready(connection, hint, null), triesAgain ? NEXT_HELLO_MILLIS : 0);
@@ -197,13 +197,13 @@ final class DialRace {
         }
     }
 
-    private Link newLink(Mark peer, Route route) {
-        Link link = routing.links().dial(peer, route);
+    private MigratingPath newLink(Mark peer, Route route) {
+        MigratingPath link = routing.links().dial(peer, route);
         dialling.add(link);
         return link;
     }
 
-    private void handshake(Endpoint target, InetSocketAddress address, @Nullable Link link) {
+    private void handshake(Endpoint target, InetSocketAddress address, @Nullable MigratingPath link) {
         run(() -> dialler.handshake(target, address)
                 .recover(silent -> Future.failedFuture(
                         link != null && link.origin() == null ? silentThrough(target, link) : silent))
@@ -317,7 +317,7 @@ final class DialRace {
                 ErrorCode.LOST, "no relay knows " + wanted() + ". Is it running, and does it use the same relay?");
     }
 
-    private PeerRefusedException silentThrough(Endpoint relay, Link link) {
+    private PeerRefusedException silentThrough(Endpoint relay, MigratingPath link) {
         return mayKnow.contains(link)
                 ? new PeerRefusedException(
                         ErrorCode.LOST,

@@ -30,7 +30,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
@@ -360,7 +360,7 @@ final class HelloHandshake {
                         Feature.of(endpoint.takenKinds()).stream(),
                         Stream.concat(
                                 features.stream().map(Feature::text),
-                                Stream.of(Extension.values()).map(Extension::text)))
+                                Stream.of(ProtocolExtension.values()).map(ProtocolExtension::text)))
                 .toList();
     }
 

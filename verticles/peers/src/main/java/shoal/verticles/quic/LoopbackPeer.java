@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
@@ -44,7 +44,7 @@ record LoopbackPeer(QuicEndpoint endpoint, HelloHandshake greeting, StreamAccept
     }
 
     @Override
-    public boolean has(Extension extension) {
+    public boolean has(ProtocolExtension extension) {
         return true;
     }
 

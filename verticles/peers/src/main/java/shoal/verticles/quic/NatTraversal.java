@@ -24,7 +24,7 @@ import shoal.codec.relay.Mark;
 import shoal.codec.relay.Route;
 
 /**
- * Joins the parts below QUIC that get packets through routers: the underlay, links, relays and tunnels. It gives each {@link Datagram}
+ * Joins the parts below QUIC that get packets through routers: the underlay, links, relays and tunnels. It gives each {@link NatDatagramCodec}
  * to its part, and knows this process's addresses. On the endpoint's event loop.
  */
 final class NatTraversal {
@@ -35,11 +35,11 @@ final class NatTraversal {
     private final Hash256 salt;
     private final boolean isMember;
     private final Mark mark;
-    private final Underlay underlay;
-    private final Tunnels tunnels;
-    private final Links links;
+    private final UdpPacketRouter underlay;
+    private final UdpOverTcpTunnels tunnels;
+    private final MigratingPaths links;
     private final Dialler dialler;
-    private final Relays relays;
+    private final RelayRegistrations relays;
     private @Nullable RelayServer server;
     private List<InetAddress> interfaces = List.of();
     private LongConsumer onCheck = _ -> {};
@@ -55,11 +55,11 @@ final class NatTraversal {
         salt = settings.bind() == null ? DatagramMac.newKey() : Hash256.ZERO;
         isMember = settings.bind() != null && settings.admission() != null;
         mark = Mark.of(endpoint.nodeId(), salt);
-        underlay = new Underlay(loop, this::received);
-        tunnels = new Tunnels(loop, underlay);
-        links = new Links(this, settings.bind() != null);
+        underlay = new UdpPacketRouter(loop, this::received);
+        tunnels = new UdpOverTcpTunnels(loop, underlay);
+        links = new MigratingPaths(this, settings.bind() != null);
         dialler = new Dialler(this, loop, settings, greeting);
-        relays = new Relays(this, dialler);
+        relays = new RelayRegistrations(this, dialler);
     }
 
     /** The socket is bound. */
@@ -71,22 +71,22 @@ final class NatTraversal {
     private void received(ByteBuf datagram, InetSocketAddress sender) {
         byte type = datagram.getByte(0);
         switch (type) {
-            case Datagram.DIRECT -> {
-                Mark to = Datagram.mark(datagram);
-                boolean toDialler = (Datagram.link(datagram) & 1) == 0;
+            case NatDatagramCodec.DIRECT -> {
+                Mark to = NatDatagramCodec.mark(datagram);
+                boolean toDialler = (NatDatagramCodec.link(datagram) & 1) == 0;
                 if ((toDialler || to.equals(mark)) && !Ip.isAlias(sender)) {
                     links.received(datagram, routeFrom(sender), null);
                 }
             }
-            case Datagram.SEND, Datagram.BIND -> {
-                if (server != null && type == Datagram.SEND) {
+            case NatDatagramCodec.SEND, NatDatagramCodec.BIND -> {
+                if (server != null && type == NatDatagramCodec.SEND) {
                     server.pass(datagram, sender);
                 } else if (server != null) {
                     server.bind(datagram, sender);
                 }
             }
-            case Datagram.DELIVER, Datagram.UNKNOWN, Datagram.BOUND -> fromRelay(type, datagram);
-            case Datagram.CHECK -> underlay.onLoop(() -> onCheck.accept(Datagram.ticket(datagram)));
+            case NatDatagramCodec.DELIVER, NatDatagramCodec.UNKNOWN, NatDatagramCodec.BOUND -> fromRelay(type, datagram);
+            case NatDatagramCodec.CHECK -> underlay.onLoop(() -> onCheck.accept(NatDatagramCodec.ticket(datagram)));
             default -> {} // of a later version, or noise
         }
     }
@@ -102,13 +102,13 @@ final class NatTraversal {
     }
 
     private void fromRelay(byte type, ByteBuf datagram) {
-        RelaySession session = relays.holderOf(Datagram.ticket(datagram));
+        RelaySession session = relays.holderOf(NatDatagramCodec.ticket(datagram));
         if (session == null) {
             return;
         }
-        if (type == Datagram.DELIVER) {
-            links.received(datagram, session.route(), Datagram.mark(datagram));
-        } else if (type == Datagram.UNKNOWN) {
+        if (type == NatDatagramCodec.DELIVER) {
+            links.received(datagram, session.route(), NatDatagramCodec.mark(datagram));
+        } else if (type == NatDatagramCodec.UNKNOWN) {
             links.unknown(datagram);
         } else {
             underlay.onLoop(() -> session.bound(datagram));
@@ -137,7 +137,7 @@ final class NatTraversal {
         return routes;
     }
 
-    @Nullable RelayAccess relay(Route route) {
+    @Nullable RelayHandle relay(Route route) {
         if (server != null && route.equals(server.route())) {
             return server;
         }
@@ -150,14 +150,14 @@ final class NatTraversal {
     }
 
     /** The link that carries a connection; null for plain QUIC. */
-    @Nullable Link linkOf(QuicConnection connection) {
+    @Nullable MigratingPath linkOf(QuicConnection connection) {
         InetSocketAddress remote = Ip.literal(HelloHandshake.remote(connection));
-        return remote != null && underlay.carrier(remote) instanceof Link link ? link : null;
+        return remote != null && underlay.carrier(remote) instanceof MigratingPath link ? link : null;
     }
 
     void relaysChanged() {
         if (!closed) {
-            links.all().forEach(Link::refresh);
+            links.all().forEach(MigratingPath::refresh);
             dialler.relaysChanged();
         }
     }
@@ -256,7 +256,7 @@ final class NatTraversal {
         closed = true;
         dialler.cancel();
         relays.close();
-        links.all().forEach(Link::close);
+        links.all().forEach(MigratingPath::close);
         if (server != null) {
             server.close();
         }
@@ -296,15 +296,15 @@ final class NatTraversal {
         return endpoint.strangers();
     }
 
-    Underlay underlay() {
+    UdpPacketRouter underlay() {
         return underlay;
     }
 
-    Tunnels tunnels() {
+    UdpOverTcpTunnels tunnels() {
         return tunnels;
     }
 
-    Links links() {
+    MigratingPaths links() {
         return links;
     }
 
@@ -312,7 +312,7 @@ final class NatTraversal {
         return dialler;
     }
 
-    Relays relays() {
+    RelayRegistrations relays() {
         return relays;
     }
 }

@@ -262,7 +262,7 @@ public final class QuicEndpoint implements PeerNetwork {
         for (QuicPeer peer : inUse()) {
             // Any packet from the peer does what a ping would. A connection without streams gets every second one.
             long dueNanos = timeout.ping().toNanos() * (peer.openStreams() > 0 ? 3 : 6) / 4;
-            if (!(peer.link() instanceof Link link) || link.silenceNanos() > dueNanos) {
+            if (!(peer.link() instanceof MigratingPath link) || link.silenceNanos() > dueNanos) {
                 peer.say(new Frame.Ping());
             }
         }
@@ -483,8 +483,8 @@ public final class QuicEndpoint implements PeerNetwork {
     }
 
     /** Finds out what this network allows, with the help of a relay. It takes a few seconds; one check at a time. */
-    public Future<NetworkFacts> checkNetwork(Endpoint relay) {
-        return onLoop(() -> new NetworkCheck(routing, relay).run());
+    public Future<NatProbeResult> checkNetwork(Endpoint relay) {
+        return onLoop(() -> new NatProbeClient(routing, relay).run());
     }
 
     NatTraversal routing() {
@@ -720,7 +720,7 @@ public final class QuicEndpoint implements PeerNetwork {
 
     private void accept(QuicConnection connection) {
         NodeId id = HelloHandshake.peerId(connection);
-        Link link = routing.linkOf(connection);
+        MigratingPath link = routing.linkOf(connection);
         if (id == null || link != null && !link.claim()) {
             connection.close();
             return;
@@ -812,7 +812,7 @@ public final class QuicEndpoint implements PeerNetwork {
         }
         stream.pause();
         StreamAcceptors.Acceptor acceptor = acceptors.sole(kind);
-        var frames = new QuicFrames(peer, kind, stream, acceptor == null ? loop : acceptor.owner());
+        var frames = new QuicFrameStream(peer, kind, stream, acceptor == null ? loop : acceptor.owner());
         if (isStranger) {
             frames.limit(MAX_GUEST_FRAME_BYTES);
         }
@@ -829,7 +829,7 @@ public final class QuicEndpoint implements PeerNetwork {
     /** The hello is done. On the event loop. */
     void established(QuicPeer peer) {
         connections.add(peer);
-        Link link = peer.link();
+        MigratingPath link = peer.link();
         if (link != null) {
             link.established(peer);
         }
@@ -875,7 +875,7 @@ public final class QuicEndpoint implements PeerNetwork {
     private void lost(QuicPeer peer) {
         peer.markClosed();
         connections.remove(peer);
-        Link link = peer.link();
+        MigratingPath link = peer.link();
         if (link != null) {
             routing.later(link::close); // the codec has yet to send the close
         }
@@ -903,7 +903,7 @@ public final class QuicEndpoint implements PeerNetwork {
                 .onSuccess(stream -> {
                     stream.pause();
                     stream.write(Buffer.buffer(new byte[] {(byte) kind.number()}));
-                    opened.tryComplete(new QuicFrames(peer, kind, stream, owner));
+                    opened.tryComplete(new QuicFrameStream(peer, kind, stream, owner));
                 }));
         return opened.future();
     }

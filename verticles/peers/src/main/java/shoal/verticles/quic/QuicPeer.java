@@ -16,7 +16,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
@@ -42,7 +42,7 @@ final class QuicPeer implements PeerConnection {
     private final Endpoint remote;
     private final boolean outgoing;
     private final boolean guest;
-    private final @Nullable Link link;
+    private final @Nullable MigratingPath link;
     private final boolean tunnelled;
     private volatile PeerAccessGate.Pass pass;
     private volatile boolean open = true;
@@ -94,7 +94,7 @@ final class QuicPeer implements PeerConnection {
     }
 
     @Override
-    public boolean has(Extension extension) {
+    public boolean has(ProtocolExtension extension) {
         return said.introduction().features().contains(extension.text());
     }
 
@@ -174,7 +174,7 @@ final class QuicPeer implements PeerConnection {
     }
 
     /** Null for plain QUIC. */
-    @Nullable Link link() {
+    @Nullable MigratingPath link() {
         return link;
     }
 

@@ -26,16 +26,16 @@ import shoal.verticles.peer.FrameStream;
  * Passes sealed packets on between processes that hold a RELAY stream. A registration has a secret ticket and one address. The address
  * changes only by a sealed BIND that repeats a cookie which was sent to the new address. On the endpoint's event loop.
  */
-final class RelayServer implements RelayAccess {
+final class RelayServer implements RelayHandle {
     private static final Logger LOG = LoggerFactory.getLogger(RelayServer.class);
     private static final Route.Relayed OWN = new Route.Relayed(0, false);
     private static final int MAX_OF_A_MACHINE = 8;
 
     private final NatTraversal routing;
-    private final Underlay underlay;
+    private final UdpPacketRouter underlay;
     private final RelayPolicy policy;
     private final RelayBudget budget;
-    private final OutsideCheck checks;
+    private final NatProbeServer checks;
     private final Map<Long, Entry> tickets = new HashMap<>();
 
     /** A restarted process has two registrations for a while; the one that bound last stands last. */
@@ -68,7 +68,7 @@ final class RelayServer implements RelayAccess {
         this.underlay = routing.underlay();
         this.policy = policy;
         budget = new RelayBudget(policy.limits(), StateMachineDriver.nowNanos());
-        checks = new OutsideCheck(routing);
+        checks = new NatProbeServer(routing);
     }
 
     void accept(FrameStream stream) {
@@ -119,16 +119,16 @@ final class RelayServer implements RelayAccess {
     }
 
     void bind(ByteBuf bytes, InetSocketAddress sender) {
-        Entry entry = tickets.get(Datagram.ticket(bytes));
+        Entry entry = tickets.get(NatDatagramCodec.ticket(bytes));
         if (entry == null
-                || bytes.readableBytes() < Datagram.BIND_BYTES
-                || Datagram.counter(bytes) <= entry.counter
-                || !entry.seal.holds(bytes, Datagram.BIND_SEALED_BYTES)) {
+                || bytes.readableBytes() < NatDatagramCodec.BIND_BYTES
+                || NatDatagramCodec.counter(bytes) <= entry.counter
+                || !entry.seal.holds(bytes, NatDatagramCodec.BIND_SEALED_BYTES)) {
             return;
         }
-        entry.counter = Datagram.counter(bytes);
+        entry.counter = NatDatagramCodec.counter(bytes);
         boolean tunnelled = Ip.isAlias(sender); // TCP has proven the way back
-        if (tunnelled || sender.equals(entry.candidate) && Datagram.cookie(bytes) == entry.cookie) {
+        if (tunnelled || sender.equals(entry.candidate) && NatDatagramCodec.cookie(bytes) == entry.cookie) {
             entry.address = sender;
         }
         boolean bound = sender.equals(entry.address);
@@ -143,12 +143,12 @@ final class RelayServer implements RelayAccess {
         InetSocketAddress observed = underlay.origin(sender);
         byte[] host = observed.getAddress().getAddress();
         boolean spent = budget.isSpent(entry.account, StateMachineDriver.nowNanos());
-        ByteBuf answer = Datagram.allocate(Datagram.BIND_BYTES)
-                .writeByte(Datagram.BOUND)
+        ByteBuf answer = NatDatagramCodec.allocate(NatDatagramCodec.BIND_BYTES)
+                .writeByte(NatDatagramCodec.BOUND)
                 .writeLong(entry.ticket)
                 .writeLong(entry.counter)
                 .writeLong(bound ? 0 : entry.cookie)
-                .writeByte((bound ? Datagram.IS_BOUND : 0) | (spent ? Datagram.IS_SPENT : 0));
+                .writeByte((bound ? NatDatagramCodec.IS_BOUND : 0) | (spent ? NatDatagramCodec.IS_SPENT : 0));
         if (host.length == Integer.BYTES) {
             answer.writeZero(10).writeShort(0xffff);
         }
@@ -156,11 +156,11 @@ final class RelayServer implements RelayAccess {
     }
 
     void pass(ByteBuf bytes, InetSocketAddress sender) {
-        Entry from = tickets.get(Datagram.ticket(bytes));
+        Entry from = tickets.get(NatDatagramCodec.ticket(bytes));
         if (from == null || !sender.equals(from.address)) {
             return;
         }
-        Mark mark = Datagram.mark(bytes);
+        Mark mark = NatDatagramCodec.mark(bytes);
         if (mark.equals(routing.mark())) {
             routing.links().received(bytes, OWN, from.mark);
             return;
@@ -170,11 +170,11 @@ final class RelayServer implements RelayAccess {
         }
         Entry to = find(mark);
         if (to == null || to.address == null) {
-            underlay.send(Datagram.begin(Datagram.UNKNOWN, from.ticket, mark, Datagram.link(bytes), 0), sender);
+            underlay.send(NatDatagramCodec.begin(NatDatagramCodec.UNKNOWN, from.ticket, mark, NatDatagramCodec.link(bytes), 0), sender);
         } else {
             // A copy, because the datagram is a slice of a large receive buffer that a slow receiver would pin.
-            ByteBuf copy = Datagram.allocate(bytes.readableBytes()).writeBytes(bytes);
-            underlay.send(Datagram.readdress(copy, Datagram.DELIVER, to.ticket, from.mark), to.address);
+            ByteBuf copy = NatDatagramCodec.allocate(bytes.readableBytes()).writeBytes(bytes);
+            underlay.send(NatDatagramCodec.readdress(copy, NatDatagramCodec.DELIVER, to.ticket, from.mark), to.address);
         }
     }
 
@@ -213,13 +213,13 @@ final class RelayServer implements RelayAccess {
 
     @Override
     public void forward(ByteBuf datagram, ChannelPromise promise) {
-        Entry to = find(Datagram.mark(datagram));
+        Entry to = find(NatDatagramCodec.mark(datagram));
         if (to == null || to.address == null) {
             datagram.release();
             underlay.succeedLater(promise);
         } else {
             underlay.write(
-                    Datagram.readdress(datagram, Datagram.DELIVER, to.ticket, routing.mark()), to.address, promise);
+                    NatDatagramCodec.readdress(datagram, NatDatagramCodec.DELIVER, to.ticket, routing.mark()), to.address, promise);
         }
     }
 }

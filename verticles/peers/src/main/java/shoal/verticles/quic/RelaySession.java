@@ -21,7 +21,7 @@ import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.RelayRegistration;
 
 /** One registration at a relay: a guest connection, its RELAY stream, and the ticket. On the endpoint's event loop. */
-final class RelaySession implements RelayAccess {
+final class RelaySession implements RelayHandle {
     private static final Logger LOG = LoggerFactory.getLogger(RelaySession.class);
     private static final long FIRST_BIND_MILLIS = 250;
     private static final int FIRST_BINDS = 20;
@@ -102,37 +102,37 @@ final class RelaySession implements RelayAccess {
 
     void bind() {
         if (seal != null) {
-            ByteBuf bind = Datagram.allocate(Datagram.BIND_BYTES)
-                    .writeByte(Datagram.BIND)
+            ByteBuf bind = NatDatagramCodec.allocate(NatDatagramCodec.BIND_BYTES)
+                    .writeByte(NatDatagramCodec.BIND)
                     .writeLong(ticket)
                     .writeLong(++counter)
                     .writeLong(cookie);
-            seal.append(bind).writeZero(Datagram.BIND_BYTES - bind.readableBytes());
+            seal.append(bind).writeZero(NatDatagramCodec.BIND_BYTES - bind.readableBytes());
             routing.underlay().send(bind, address);
         }
     }
 
     void bound(ByteBuf bytes) {
-        if (seal == null || Datagram.counter(bytes) <= answered || !seal.holds(bytes, Datagram.BOUND_SEALED_BYTES)) {
+        if (seal == null || NatDatagramCodec.counter(bytes) <= answered || !seal.holds(bytes, NatDatagramCodec.BOUND_SEALED_BYTES)) {
             return;
         }
-        answered = Datagram.counter(bytes);
-        int flags = bytes.getByte(Datagram.BIND_SEALED_BYTES);
-        if ((flags & Datagram.IS_BOUND) == 0) {
-            if (cookie != Datagram.cookie(bytes)) {
-                cookie = Datagram.cookie(bytes);
+        answered = NatDatagramCodec.counter(bytes);
+        int flags = bytes.getByte(NatDatagramCodec.BIND_SEALED_BYTES);
+        if ((flags & NatDatagramCodec.IS_BOUND) == 0) {
+            if (cookie != NatDatagramCodec.cookie(bytes)) {
+                cookie = NatDatagramCodec.cookie(bytes);
                 bind();
             }
             return;
         }
-        if (!spent && (flags & Datagram.IS_SPENT) != 0) {
+        if (!spent && (flags & NatDatagramCodec.IS_SPENT) != 0) {
             LOG.warn("the relay {} passes on no more today. Name another one, or raise its relay.bytesPerDay.", name);
         }
-        spent = (flags & Datagram.IS_SPENT) != 0;
+        spent = (flags & NatDatagramCodec.IS_SPENT) != 0;
         var host = new byte[16];
-        bytes.getBytes(Datagram.BIND_SEALED_BYTES + 1, host);
+        bytes.getBytes(NatDatagramCodec.BIND_SEALED_BYTES + 1, host);
         Endpoint before = observed;
-        observed = Ip.endpoint(Ip.of(host, bytes.getUnsignedShort(Datagram.BOUND_SEALED_BYTES - Short.BYTES)));
+        observed = Ip.endpoint(Ip.of(host, bytes.getUnsignedShort(NatDatagramCodec.BOUND_SEALED_BYTES - Short.BYTES)));
         if (!bound.tryComplete(this)) {
             onBound.accept(!observed.equals(before));
         }

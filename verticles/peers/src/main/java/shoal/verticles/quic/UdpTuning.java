@@ -77,7 +77,7 @@ final class UdpTuning {
         builder.flushStrategy(FlushStrategy.afterNumBytes(FLUSH_BYTES));
     }
 
-    private static ChannelHandler tuned(SegmentedSending sending, ChannelHandler... handlers) {
+    private static ChannelHandler tuned(UdpSegmentationOffload sending, ChannelHandler... handlers) {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
@@ -122,10 +122,10 @@ final class UdpTuning {
     /** Takes connections, and lends its socket to a {@link Client}. */
     static final class Server extends QuicServerImpl {
         private final int payloadBytes;
-        private final SegmentedSending sending;
+        private final UdpSegmentationOffload sending;
         private final PacketDemultiplexer.Ids ids = new PacketDemultiplexer.Ids(DatagramMac.RANDOM.nextLong());
         private final Client client;
-        private final Underlay underlay;
+        private final UdpPacketRouter underlay;
         private final QuicServerConfig config;
         private final UnauthenticatedConnections strangers;
         private final Handler<QuicConnection> accept;
@@ -135,7 +135,7 @@ final class UdpTuning {
                 QuicServerConfig config,
                 ServerSSLOptions ssl,
                 Client client,
-                Underlay underlay,
+                UdpPacketRouter underlay,
                 UnauthenticatedConnections strangers,
                 Handler<QuicConnection> accept) {
             super((VertxInternal) vertx, config, null, ssl);
@@ -151,8 +151,8 @@ final class UdpTuning {
 
         /** A relay or TCP has proven the way back already. */
         private boolean isProven(InetSocketAddress address) {
-            Underlay.Carrier carrier = underlay.carrier(address);
-            return carrier != null && !(carrier instanceof Link link && link.origin() != null);
+            UdpPacketRouter.Carrier carrier = underlay.carrier(address);
+            return carrier != null && !(carrier instanceof MigratingPath link && link.origin() != null);
         }
 
         /** In place of Vert.x's own, which tells of a connection only when its handshake is done. */
@@ -222,7 +222,7 @@ final class UdpTuning {
     /** Makes connections. */
     static final class Client extends QuicClientImpl {
         private final int payloadBytes;
-        private final SegmentedSending sending;
+        private final UdpSegmentationOffload sending;
         private final ChannelHandler[] before;
 
         /** @param before stand before the codec if it opens a socket of its own */
@@ -230,7 +230,7 @@ final class UdpTuning {
             super((VertxInternal) vertx, config, null, ssl);
             this.before = before;
             this.payloadBytes = payloadBytes;
-            sending = new SegmentedSending(vertx, payloadBytes);
+            sending = new UdpSegmentationOffload(vertx, payloadBytes);
         }
 
         @Override

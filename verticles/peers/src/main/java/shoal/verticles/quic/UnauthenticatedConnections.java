@@ -48,7 +48,7 @@ final class UnauthenticatedConnections {
     /** The transport is asked for its counts when so much has come from all peers together. */
     private static final int COUNT_AFTER_BYTES = 256 * 1024;
 
-    private final Underlay underlay;
+    private final UdpPacketRouter underlay;
     private final StrangerLog log;
     private final Map<Channel, Stranger> all = new HashMap<>();
 
@@ -83,7 +83,7 @@ final class UnauthenticatedConnections {
         }
     }
 
-    UnauthenticatedConnections(Underlay underlay, StrangerLog log) {
+    UnauthenticatedConnections(UdpPacketRouter underlay, StrangerLog log) {
         this.underlay = underlay;
         this.log = log;
     }

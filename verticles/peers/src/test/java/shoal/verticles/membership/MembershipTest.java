@@ -44,7 +44,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.order.MemberOrder;
@@ -429,7 +429,7 @@ final class MembershipTest {
     void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
         var exchange = new PersonLinks(attic.peers, attic.book, new LegacyRecordMessages(vertx.getOrCreateContext(), attic.book));
-        var wish = new EntranceMessage.RedeemLink(add(owner, "Ann", false), "iPhone");
+        var wish = new PageAccessMessage.RedeemLink(add(owner, "Ann", false), "iPhone");
         String key = exchange.redeem(wish).await().key();
         assertEquals(
                 "iPhone", attic.book.people().all().withKey(key).orElseThrow().name());

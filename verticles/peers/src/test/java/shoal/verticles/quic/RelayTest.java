@@ -242,7 +242,7 @@ class RelayTest {
         QuicEndpoint b = homes.node();
         var copies = new CopyOnWriteArrayList<byte[]>();
         firewall(relay).passes = packet -> {
-            if (from(a).test(packet) && !Datagram.isQuic(packet.content())) {
+            if (from(a).test(packet) && !NatDatagramCodec.isQuic(packet.content())) {
                 copies.add(ByteBufUtil.getBytes(packet.content()));
             }
             return true;
@@ -253,8 +253,8 @@ class RelayTest {
         long forgedLink = 0x1234_5678_9abcL;
         var forged = new AtomicInteger();
         ofB.passes = from(relay).and(packet -> {
-            if (Homes.is(Datagram.DELIVER, packet)
-                    && Datagram.link(packet.content().slice()) == forgedLink) {
+            if (Homes.is(NatDatagramCodec.DELIVER, packet)
+                    && NatDatagramCodec.link(packet.content().slice()) == forgedLink) {
                 forged.incrementAndGet();
             }
             return true;
@@ -262,7 +262,7 @@ class RelayTest {
         try (var socket = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             for (byte[] copy : copies) {
                 ByteBuffer bytes = ByteBuffer.wrap(copy);
-                if (copy[0] == Datagram.SEND) {
+                if (copy[0] == NatDatagramCodec.SEND) {
                     bytes.putLong(19, forgedLink);
                 }
                 socket.send(new DatagramPacket(
@@ -270,7 +270,7 @@ class RelayTest {
                         copy.length,
                         socket.getLocalAddress(),
                         relay.bound().port()));
-                if (copy[0] == Datagram.BIND) { // and with a counter that is new
+                if (copy[0] == NatDatagramCodec.BIND) { // and with a counter that is new
                     bytes.putLong(9, bytes.getLong(9) + 1000);
                     socket.send(new DatagramPacket(
                             copy,
@@ -295,8 +295,8 @@ class RelayTest {
         shutIn(a, relay);
         var spent = new CountDownLatch(1);
         ofB.passes = from(relay).and(packet -> {
-            if (Homes.is(Datagram.BOUND, packet)
-                    && (packet.content().slice().getByte(Datagram.BIND_SEALED_BYTES) & Datagram.IS_SPENT) != 0) {
+            if (Homes.is(NatDatagramCodec.BOUND, packet)
+                    && (packet.content().slice().getByte(NatDatagramCodec.BIND_SEALED_BYTES) & NatDatagramCodec.IS_SPENT) != 0) {
                 spent.countDown();
             }
             return true;
@@ -354,9 +354,9 @@ class RelayTest {
         QuicEndpoint impostor = homes.node();
         Mark wrong = Mark.of(impostor.nodeId(), Hash256.ZERO);
         firewall(liar).passes = packet -> {
-            if (Homes.is(Datagram.SEND, packet) && from(a).test(packet)) {
+            if (Homes.is(NatDatagramCodec.SEND, packet) && from(a).test(packet)) {
                 var bytes = packet.content().slice();
-                Datagram.readdress(bytes, Datagram.SEND, Datagram.ticket(bytes), wrong);
+                NatDatagramCodec.readdress(bytes, NatDatagramCodec.SEND, NatDatagramCodec.ticket(bytes), wrong);
             }
             return true;
         };
@@ -416,7 +416,7 @@ class RelayTest {
             var out = new DataOutputStream(tcp.getOutputStream());
             for (int size : new int[] {0, 1, 8, 9, 18, 26, 27, 28, 59, 60, 61, 1227, 1500}) {
                 for (int first : new int[] {0, 1, 2, 3, 4, 5, 6, 7, 8, 0x3f, 0x40, 0x80, 0xc0}) {
-                    byte[] noise = new byte[Math.max(size, Datagram.HEAD_BYTES)];
+                    byte[] noise = new byte[Math.max(size, NatDatagramCodec.HEAD_BYTES)];
                     random.nextBytes(noise);
                     noise[0] = (byte) first;
                     System.arraycopy(relay.nodeId().hash().toBytes(), 0, noise, 9, Mark.SIZE_BYTES);
@@ -439,11 +439,11 @@ class RelayTest {
         QuicEndpoint a = homes.open(Identity.create(), "0.0.0.0", Role.CLIENT, null, null);
         var outer = new Endpoint("127.0.0.1", a.bound().port());
         assertEquals(
-                new NetworkFacts(outer, "", "", NetworkFacts.Mapping.NONE, NetworkFacts.Strangers.GET_IN, 1452),
+                new NatProbeResult(outer, "", "", NatProbeResult.Mapping.NONE, NatProbeResult.Strangers.GET_IN, 1452),
                 await(a.checkNetwork(relay.bound())));
         firewall(a).passes = from(relay);
         assertEquals(
-                NetworkFacts.Strangers.DROPPED,
+                NatProbeResult.Strangers.DROPPED,
                 await(a.checkNetwork(relay.bound())).strangers());
     }
 

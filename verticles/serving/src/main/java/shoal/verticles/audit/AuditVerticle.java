@@ -23,7 +23,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** Answers coordinators' questions about audits: it recomputes by itself, and hands the rest to the stage or the coordinator. */
 public final class AuditVerticle extends VerticleBase {
@@ -32,7 +32,7 @@ public final class AuditVerticle extends VerticleBase {
     private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final UnaryOperator<Kernels> aroundKernels;
     private Set<Verdict> logged = Set.of();
     private Auditor auditor;
@@ -40,7 +40,7 @@ public final class AuditVerticle extends VerticleBase {
     /** @param aroundKernels lets a test stand between the auditor and its kernels */
     @SuppressWarnings("NullAway.Init") // the auditor needs the verticle's Vertx
     public AuditVerticle(
-            PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store, UnaryOperator<Kernels> aroundKernels) {
+            PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store, UnaryOperator<Kernels> aroundKernels) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

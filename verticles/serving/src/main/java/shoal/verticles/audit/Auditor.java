@@ -36,7 +36,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -52,7 +52,7 @@ final class Auditor {
     private final Vertx vertx;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final Signer signer;
     private final UnaryOperator<Kernels> aroundKernels;
     private final WorkerExecutor thread;
@@ -71,7 +71,7 @@ final class Auditor {
             Vertx vertx,
             CommandBus bus,
             Profile profile,
-            ShardStore store,
+            ModelFileStore store,
             Signer signer,
             UnaryOperator<Kernels> aroundKernels) {
         this.vertx = vertx;

@@ -32,7 +32,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.RoundTripProbe;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.store.StoredLayers;
 
@@ -44,7 +44,7 @@ public final class CommandVerticle extends VerticleBase {
     private final CommandBus bus;
     private final Profile profile;
     private final Role role;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final StoredLayers storedLayers;
     private final Supplier<CompletionStage<Offer>> offer;
     private final String software;
@@ -72,7 +72,7 @@ public final class CommandVerticle extends VerticleBase {
             CommandBus bus,
             Profile profile,
             Role role,
-            ShardStore store,
+            ModelFileStore store,
             Supplier<CompletionStage<Offer>> offer,
             String software) {
         this.endpoint = endpoint;

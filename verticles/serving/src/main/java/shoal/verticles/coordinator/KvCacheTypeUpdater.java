@@ -3,7 +3,7 @@ package shoal.verticles.coordinator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.command.Result;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.serving.Coordinator;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.model.ServedModel;
@@ -36,7 +36,7 @@ final class KvCacheTypeUpdater {
     }
 
     private void met(PeerConnection peer, String cluster) {
-        choice.metCoordinator(peer.id(), peer.isCoordinatorOf(cluster) && !peer.has(Extension.KV));
+        choice.metCoordinator(peer.id(), peer.isCoordinatorOf(cluster) && !peer.has(ProtocolExtension.KV));
     }
 
     void heard(Result.Capabilities node) {

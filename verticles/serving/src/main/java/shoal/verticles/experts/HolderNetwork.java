@@ -4,14 +4,14 @@ import io.vertx.core.Context;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /**
  * What a node's stages reach other holders with.
  *
  * @param context owns all streams
  */
-public record HolderNetwork(Context context, ShardStore store, CommandBus bus, String cluster) {
+public record HolderNetwork(Context context, ModelFileStore store, CommandBus bus, String cluster) {
     /** Whether a peer may see activations, and so also which experts they choose. */
     public boolean isColleague(PeerConnection peer) {
         return peer.isTrusted()

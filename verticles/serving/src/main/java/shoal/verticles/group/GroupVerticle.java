@@ -20,7 +20,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -32,7 +32,7 @@ import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** Keeps this node in the groups that coordinators have ordered. An order ends with the coordinator's connection. */
 public final class GroupVerticle extends VerticleBase {
@@ -43,7 +43,7 @@ public final class GroupVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final GroupHost host;
     private final Map<NodeId, List<Assignment>> orders = new HashMap<>();
     private final Map<Assignment, Membership> memberships = new HashMap<>();
@@ -51,7 +51,7 @@ public final class GroupVerticle extends VerticleBase {
     private BackoffTimer tending;
 
     @SuppressWarnings("NullAway.Init") // the surroundings need the verticle's context
-    public GroupVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ShardStore store, GroupHost host) {
+    public GroupVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ModelFileStore store, GroupHost host) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
@@ -228,7 +228,7 @@ public final class GroupVerticle extends VerticleBase {
     /** What a leader and its helpers compare. A corrected model has the steps of Shoal 0.5, and other numbers. */
     static Hash256 agreement(Hash256 schedule, Gguf header) {
         return Corrections.applyTo(header)
-                ? Hash256.sha256(CorrectedOrder.marked(schedule.toHex(), true).getBytes(StandardCharsets.UTF_8))
+                ? Hash256.sha256(CorrectedModelMark.marked(schedule.toHex(), true).getBytes(StandardCharsets.UTF_8))
                 : schedule;
     }
 

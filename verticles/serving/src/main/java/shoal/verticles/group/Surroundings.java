@@ -14,10 +14,10 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** What all of a node's groups share. */
-record Surroundings(Context context, PeerNetwork peers, CommandBus bus, ShardStore store, GroupHost host, MeshPort port) {
+record Surroundings(Context context, PeerNetwork peers, CommandBus bus, ModelFileStore store, GroupHost host, MeshPort port) {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /** Where the members above a rank listen. Each host is the one that this node's own QUIC packets reach. */

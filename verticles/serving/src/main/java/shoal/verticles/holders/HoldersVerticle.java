@@ -29,7 +29,7 @@ import shoal.verticles.experts.HolderSource;
 import shoal.verticles.experts.NodeExperts;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** Serves this process's experts. On a node it also keeps the node's share, and finds the holders that its paged stages can use. */
 public final class HoldersVerticle extends VerticleBase {
@@ -42,7 +42,7 @@ public final class HoldersVerticle extends VerticleBase {
     private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final @Nullable NodeExperts node;
 
     /** Guarded by itself; used on workers. */
@@ -59,7 +59,7 @@ public final class HoldersVerticle extends VerticleBase {
     /** @param node null in a process that computes nothing, which serves from its disk alone */
     @SuppressWarnings("NullAway.Init") // The network and the server need the context.
     public HoldersVerticle(
-            PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store, @Nullable NodeExperts node) {
+            PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store, @Nullable NodeExperts node) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

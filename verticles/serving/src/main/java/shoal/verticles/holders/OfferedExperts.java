@@ -21,7 +21,7 @@ import shoal.verticles.experts.HolderClient;
 import shoal.verticles.experts.HolderSource;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PooledBuffer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** What this process has of one file's experts, and the peers that follow that. */
@@ -32,7 +32,7 @@ final class OfferedExperts {
     final Map<FrameStream, Follower> followers = new HashMap<>();
 
     boolean refreshing;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final Supplier<List<HeldStage>> stages;
     private volatile @Nullable Held held;
 
@@ -44,7 +44,7 @@ final class OfferedExperts {
     /** @param bytes the caller releases them */
     record Packed(PooledBuffer bytes, boolean fromMemory) {}
 
-    OfferedExperts(Hash256 root, ShardStore store, Supplier<List<HeldStage>> stages) {
+    OfferedExperts(Hash256 root, ModelFileStore store, Supplier<List<HeldStage>> stages) {
         this.root = root;
         this.store = store;
         this.stages = stages;

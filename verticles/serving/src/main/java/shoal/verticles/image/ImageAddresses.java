@@ -11,8 +11,8 @@ import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /** Gets the bytes behind the URL of an image: a data URL, or a web address of an allowed origin. Blocking. */
 public final class ImageAddresses {
@@ -43,7 +43,7 @@ public final class ImageAddresses {
         try {
             return download(WebAddress.parse(text));
         } catch (IOException failure) {
-            throw new MalformedException(WebClient.reason(failure) + "; send the picture as a data URL", failure);
+            throw new MalformedException(HttpDownloadClient.reason(failure) + "; send the picture as a data URL", failure);
         }
     }
 
@@ -60,7 +60,7 @@ public final class ImageAddresses {
     }
 
     private byte[] download(URI address) throws IOException {
-        try (WebResponse response = WebClient.anonymous(environment.variables(), this::requireAllowed)
+        try (HttpDownloadResponse response = HttpDownloadClient.anonymous(environment.variables(), this::requireAllowed)
                 .get(address, Map.of("Accept", "image/png, image/jpeg, */*;q=0.5"), SILENCE)) {
             ImageFile.requireBytes(response.length());
             var file = new ByteArrayOutputStream();
@@ -77,7 +77,7 @@ public final class ImageAddresses {
 
     private void requireAllowed(URI address) {
         requireBudget();
-        if (!WebClient.isAmong(origins, address)) {
+        if (!HttpDownloadClient.isAmong(origins, address)) {
             throw new MalformedException("this coordinator fetches no pictures from " + address.getScheme() + "://"
                     + address.getHost() + (address.getPort() < 0 ? "" : ":" + address.getPort())
                     + "; send a data URL, or add that origin to api.pictureOrigins");

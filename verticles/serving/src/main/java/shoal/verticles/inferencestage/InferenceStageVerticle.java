@@ -35,8 +35,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.wire.CorrectedOrder;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.serving.Terms;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
@@ -104,8 +104,8 @@ public final class InferenceStageVerticle extends VerticleBase {
             Command.ExecuteTask task,
             PipelineStage stage,
             KvBackupSender copies,
-            StageOutputs ways,
-            @Nullable ExpertReports experts) {
+            StageOutputSink ways,
+            @Nullable ExpertPagingReporter experts) {
         @Nullable FrameStream next() {
             return ways.next();
         }
@@ -170,7 +170,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 BusAddresses.PROBE_SPEED, type -> compute.run(() -> probe.bytesPerSecond(GgmlType.valueOf(type))));
         var spareWarmUp = new SpareWarmUp(endpoint, host, compute, slices);
         bus.answerLocally(BusAddresses.STAND_BY, spareWarmUp::ready);
-        var witnesses = new TranscriptService(endpoint, profile, host, compute);
+        var witnesses = new AuditTranscriptService(endpoint, profile, host, compute);
         bus.answerLocally(
                 BusAddresses.TRANSCRIPT,
                 wish -> witnesses.answer(
@@ -343,7 +343,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         : load.whole())
                 .compose(_ -> switchCache(wish))
                 .map(_ -> found(task))
-                .compose(stage -> StageOutputs.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
+                .compose(stage -> StageOutputSink.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
     }
 
     /** Gives all of the file's stages the KV cache that the task asks for. What they hold in another one is lost. */
@@ -366,7 +366,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     private Future<Result.TaskAccepted> joinSection(Key key, Command.ExecuteTask task, Stage section) {
-        return StageOutputs.open(endpoint, task)
+        return StageOutputSink.open(endpoint, task)
                 .compose(ways -> join(key, task, section, ways))
                 .onFailure(_ -> {
                     dropIf(member -> member.stage().stage() == section);
@@ -375,7 +375,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** What the same stage held under an older epoch stays. */
-    private Future<Result.TaskAccepted> join(Key key, Command.ExecuteTask task, Stage stage, StageOutputs ways) {
+    private Future<Result.TaskAccepted> join(Key key, Command.ExecuteTask task, Stage stage, StageOutputSink ways) {
         if (task.section()
                 ? !host.isOpen(stage)
                 : host.find(task.infoHash(), task.layers())
@@ -399,8 +399,8 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
         if (known == null
                 && !(stage.isFirst() && stage.isLast())
-                && CorrectedOrder.isMarked(host.orderOf(stage))
-                && !ways.coordinator().peer().has(Extension.KV)) {
+                && CorrectedModelMark.isMarked(host.orderOf(stage))
+                && !ways.coordinator().peer().has(ProtocolExtension.KV)) {
             // Such a coordinator cannot tell that its stages differ.
             LOG.warn("the coordinator runs Shoal 0.5 or older, which computes this model otherwise than its publisher;"
                     + " answers may mix both ways until all machines are upgraded");
@@ -416,7 +416,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                         runs,
                         copies,
                         ways,
-                        ExpertReports.begin(context, runs.paging(), task, ways.coordinator())));
+                        ExpertPagingReporter.begin(context, runs.paging(), task, ways.coordinator())));
         // It may wait behind long micro-batches, of an earlier epoch or of another model.
         StageProgressReporter.Work work = reports.begin(task, ways.coordinator());
         return compute.run(() -> {

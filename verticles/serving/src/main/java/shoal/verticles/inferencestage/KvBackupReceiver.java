@@ -12,7 +12,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.wire.Int8Order;
+import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
@@ -79,10 +79,10 @@ final class KvBackupReceiver {
     /** Backups from kernels that sum in another order are refused. A spare gets no task, so its KV cache follows that of its stage here. */
     private void shelve(Hash256 shard, LayerRange layers, String order, Runnable done, Consumer<Stage> put) {
         Stage stage = host.find(shard, layers);
-        boolean int8 = Int8Order.isMarked(order);
+        boolean int8 = Int8CacheMark.isMarked(order);
         boolean switches = stage != null
                 && !host.hasCache(stage, int8)
-                && Int8Order.unmarked(order).equals(Int8Order.unmarked(host.orderOf(stage)))
+                && Int8CacheMark.unmarked(order).equals(Int8CacheMark.unmarked(host.orderOf(stage)))
                 && stream.peer().isTrusted()
                 && !isInUse.test(stage);
         if (stage == null || !switches && !order.equals(host.orderOf(stage))) {

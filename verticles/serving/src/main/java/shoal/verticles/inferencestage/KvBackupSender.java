@@ -10,7 +10,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerNetwork;
@@ -81,7 +81,7 @@ final class KvBackupSender {
                         opened.end();
                         return;
                     }
-                    told.add(() -> stage.copyAnew(opened.peer().has(Extension.KV)));
+                    told.add(() -> stage.copyAnew(opened.peer().has(ProtocolExtension.KV)));
                     stream = new KvBackupStream(
                             vertx,
                             opened,

@@ -60,11 +60,11 @@ final class PipelineStage implements AutoCloseable {
     private final KvBackupFrameBuilder copies;
     private final boolean isSection;
 
-    private final @Nullable StageDrafting drafting;
+    private final @Nullable MtpDrafting drafting;
     private final PendingImageRows images = new PendingImageRows();
     private final ActivationBuffers rows;
-    private final StageTranscripts transcript;
-    private final StageEmbedding embedding;
+    private final StageAuditTranscripts transcript;
+    private final EmbeddingBatchRunner embedding;
     private final EagerDecodeStep early;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, SequenceSampler> samplings = new HashMap<>();
@@ -130,10 +130,10 @@ final class PipelineStage implements AutoCloseable {
         this.shelf = shelf;
         this.stage = stage;
         this.rows = new ActivationBuffers(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
-        this.drafting = isSection ? null : StageDrafting.of(stage);
-        this.transcript = new StageTranscripts(stage);
+        this.drafting = isSection ? null : MtpDrafting.of(stage);
+        this.transcript = new StageAuditTranscripts(stage);
         this.early = new EagerDecodeStep(stage, rows::output);
-        this.embedding = new StageEmbedding(stage, rows);
+        this.embedding = new EmbeddingBatchRunner(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
         this.log = new ReplayLog(logBytes);
@@ -157,15 +157,15 @@ final class PipelineStage implements AutoCloseable {
         return paging;
     }
 
-    StageEmbedding embedding() {
+    EmbeddingBatchRunner embedding() {
         return embedding;
     }
 
-    StageTranscripts transcript() {
+    StageAuditTranscripts transcript() {
         return transcript;
     }
 
-    /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageTranscripts#begin} */
+    /** A stage that signs computes all its experts itself, or it would be blamed for a holder's error. @param inputBytes as {@link StageAuditTranscripts#begin} */
     void transcribe(long inputBytes) {
         if (closed) {
             return;

@@ -46,8 +46,8 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
-import shoal.codec.internal.wire.CorrectedOrder;
-import shoal.codec.internal.wire.Int8Order;
+import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Provenance;
@@ -295,12 +295,12 @@ public final class StageRegistry implements AutoCloseable {
 
     /** The same for one model. */
     public static String orderOf(String ofKernels, Gguf header) {
-        return CorrectedOrder.marked(ofKernels, Corrections.applyTo(header));
+        return CorrectedModelMark.marked(ofKernels, Corrections.applyTo(header));
     }
 
     /** The same with the mark of the stage's KV cache. */
     String orderOf(Stage stage) {
-        return Int8Order.marked(orderOf(order, stage.source().header()), stage.cacheFormat() == CacheFormat.INT8);
+        return Int8CacheMark.marked(orderOf(order, stage.source().header()), stage.cacheFormat() == CacheFormat.INT8);
     }
 
     /** The same for kernels outside a node. */

@@ -20,7 +20,7 @@ import shoal.codec.models.SharePlanner;
 import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.hub.DiskSpaceCheck;
-import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
@@ -37,7 +37,7 @@ final class DistributedPull {
     private final String name;
     private final StreamingHashPass pass;
 
-    DistributedPull(ModelsContext host, PullHandle pull, RemoteModel remote, List<ModelFiles.Origin> origins, Gguf header)
+    DistributedPull(ModelsContext host, PullHandle pull, RemoteGgufReader remote, List<ModelFiles.Origin> origins, Gguf header)
             throws IOException {
         this.host = host;
         this.pull = pull;

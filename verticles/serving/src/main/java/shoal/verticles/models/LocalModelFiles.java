@@ -44,12 +44,12 @@ import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.SplitGgufView;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** The files of the swarm's models on this machine, in the store and outside it. It is thread-safe, and all methods block. */
 final class LocalModelFiles {
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final ModelListRecord book;
     private final DownloadOwnership cache;
@@ -85,7 +85,7 @@ final class LocalModelFiles {
         }
     }
 
-    LocalModelFiles(ShardStore store, CommandBus bus, ModelListRecord book, Map<String, String> variables) throws IOException {
+    LocalModelFiles(ModelFileStore store, CommandBus bus, ModelListRecord book, Map<String, String> variables) throws IOException {
         this.store = store;
         this.bus = bus;
         this.book = book;

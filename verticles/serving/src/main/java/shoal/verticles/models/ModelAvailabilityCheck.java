@@ -20,7 +20,7 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -125,7 +125,7 @@ final class ModelAvailabilityCheck {
     private String askHub(ModelFiles files, String ifLate) {
         var trouble = new CompletableFuture<String>();
         Thread.ofVirtual().name("hub-probe").start(() -> {
-            try (var remote = new RemoteModel(host.variables(), files.origins().subList(0, 1), _ -> {}, _ -> {})) {
+            try (var remote = new RemoteGgufReader(host.variables(), files.origins().subList(0, 1), _ -> {}, _ -> {})) {
                 remote.read(remote.size() - 1, 1);
                 trouble.complete("");
             } catch (IOException | RuntimeException failure) {

@@ -19,7 +19,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.RetryPolicy;
@@ -186,7 +186,7 @@ final class ModelShareFetch {
                 return ended || owedBytes == all ? Duration.ZERO : RetryPolicy.PATIENCE;
             }
         };
-        try (var remote = new RemoteModel(host.variables(), files.origins(), waiting, Thread::sleep)) {
+        try (var remote = new RemoteGgufReader(host.variables(), files.origins(), waiting, Thread::sleep)) {
             for (int piece = missing.nextSet(0); piece >= 0 && !ended; piece = missing.nextSet(piece + 1)) {
                 owedBytes = left;
                 write(host, files.root(), piece, remote.read(pieces.offsetOf(piece), pieces.sizeOf(piece)));

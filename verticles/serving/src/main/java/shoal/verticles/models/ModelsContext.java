@@ -12,10 +12,10 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** What this package's classes use of their machine. */
-record ModelsContext(LocalSwarmRecords book, CommandBus bus, ShardStore store, LocalModelFiles disk, Environment environment) {
+record ModelsContext(LocalSwarmRecords book, CommandBus bus, ModelFileStore store, LocalModelFiles disk, Environment environment) {
     Map<String, String> variables() {
         return environment.variables();
     }

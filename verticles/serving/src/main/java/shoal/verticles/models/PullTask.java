@@ -25,7 +25,7 @@ import shoal.verticles.hub.DiskSpaceCheck;
 import shoal.verticles.hub.EarlyHeaderCheck;
 import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.ModelResolver;
-import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.PermanentFailureException;
@@ -168,7 +168,7 @@ final class PullTask {
     }
 
     private ModelFiles spread(ModelPreview preview, List<ModelFiles.Origin> parts) throws IOException {
-        try (var remote = new RemoteModel(host.variables(), parts, pull, Thread::sleep)) {
+        try (var remote = new RemoteGgufReader(host.variables(), parts, pull, Thread::sleep)) {
             var spread = new DistributedPull(host, pull, remote, parts, preview.header());
             List<ModelFiles.Share> shares = spread.plan(disks.survey());
             Frame.FileEntry projector = projector(preview.header(), preview.path());

@@ -19,7 +19,7 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
-import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.store.HashCheckpoint;
 import shoal.verticles.web.PermanentFailureException;
 
@@ -33,7 +33,7 @@ final class StreamingHashPass {
 
     private static final int MOST_LOST_BYTES = 128 << 20;
 
-    private final RemoteModel remote;
+    private final RemoteGgufReader remote;
     private final Pieces pieces;
     private final Path spool;
     private final HashCheckpoint bookmark;
@@ -47,7 +47,7 @@ final class StreamingHashPass {
     }
 
     /** Takes up an earlier pass over the same origins, if there is one. */
-    StreamingHashPass(RemoteModel remote, List<ModelFiles.Origin> origins, Path spool) throws IOException {
+    StreamingHashPass(RemoteGgufReader remote, List<ModelFiles.Origin> origins, Path spool) throws IOException {
         this.remote = remote;
         this.spool = spool;
         pieces = Pieces.of(remote.size());

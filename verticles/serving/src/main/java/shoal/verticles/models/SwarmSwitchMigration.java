@@ -22,7 +22,7 @@ import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -109,7 +109,7 @@ public record SwarmSwitchMigration(Path store) {
                 .collect(Collectors.toSet());
         var claims = new PersistentJsonList<>(note("files.json"), LocalModelFiles.Claim[].class);
         boolean hasMoved = false;
-        try (ShardStore files = ShardStore.open(LocalSwarmRecords.files(store), BlockHasher.plain())) {
+        try (ModelFileStore files = ModelFileStore.open(LocalSwarmRecords.files(store), BlockHasher.plain())) {
             for (LocalModelFiles.Claim claim : claims.all()) {
                 Path moved = staying.contains(claim.root()) || files.isUsersOwn(claim.root())
                         ? null
@@ -127,7 +127,7 @@ public record SwarmSwitchMigration(Path store) {
     }
 
     /** Returns where a fetched file lies now. It is served from there once a list has it again. */
-    private @Nullable Path withdraw(LocalModelFiles.Claim claim, ShardStore files) throws IOException {
+    private @Nullable Path withdraw(LocalModelFiles.Claim claim, ModelFileStore files) throws IOException {
         List<Path> folders =
                 List.of(ModelListRecord.pulledLinks(store), files.shardsDirectory(), ModelListRecord.namedLinks(store));
         for (Path link : LocalModelFiles.linksTo(claim.files(), folders)) {

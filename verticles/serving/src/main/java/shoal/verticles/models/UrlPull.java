@@ -22,8 +22,8 @@ import shoal.verticles.progress.Progress;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /** Downloads a model from another server than the hub. */
 record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck header) implements ResumableDownload.Target {
@@ -35,10 +35,10 @@ record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck h
             return;
         }
         PullTarget name = pull.note().name();
-        WebClient web = name.isLocal()
-                ? new WebClient(variables, new HubToken(variables))
-                : WebClient.anonymous(variables, address -> {
-                    if (!WebClient.isAmong(origins, address)) {
+        HttpDownloadClient web = name.isLocal()
+                ? new HttpDownloadClient(variables, new HubToken(variables))
+                : HttpDownloadClient.anonymous(variables, address -> {
+                    if (!HttpDownloadClient.isAmong(origins, address)) {
                         throw new MalformedException(
                                 "this machine pulls nothing from " + WebAddress.shown(address.resolve("/"))
                                         + " for a client. Run shoal pull on it, or add that origin to api.pullOrigins.");
@@ -49,7 +49,7 @@ record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck h
             new ResumableDownload(web, WebAddress.parse(LinkText.clean(name.typed())), TIMEOUT, 0, this)
                     .run(new RetryPolicy(ResumableDownload.ATTEMPTS, Thread::sleep, pull));
         } catch (IOException failure) {
-            throw new IOException(name.shown() + " cannot be downloaded: " + WebClient.reason(failure), failure);
+            throw new IOException(name.shown() + " cannot be downloaded: " + HttpDownloadClient.reason(failure), failure);
         }
         Files.move(partial, target, StandardCopyOption.REPLACE_EXISTING);
         Files.delete(validator());
@@ -67,7 +67,7 @@ record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck h
     }
 
     @Override
-    public void inspect(WebResponse response) throws IOException {
+    public void inspect(HttpDownloadResponse response) throws IOException {
         if (response.status() == 200 && response.isPage()) {
             throw new PermanentFailureException("it is a web page. Give the file's download link.");
         }

@@ -17,7 +17,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** Gives way to the user's other programs, as {@link Courtesy} decides. One event loop. */
 public final class CourtesyVerticle extends VerticleBase {
@@ -26,7 +26,7 @@ public final class CourtesyVerticle extends VerticleBase {
     private final Environment environment;
     private final NodeId self;
     private final CommandBus bus;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final int threads;
     private final BooleanSupplier computes;
     private final OtherPrograms others = new OtherPrograms();
@@ -39,7 +39,7 @@ public final class CourtesyVerticle extends VerticleBase {
             Environment environment,
             NodeId self,
             CommandBus bus,
-            ShardStore store,
+            ModelFileStore store,
             int threads,
             BooleanSupplier computes) {
         this.environment = environment;

@@ -26,7 +26,7 @@ import shoal.verticles.membership.CacheOwners;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /**
  * Owns a machine's {@link PrefixStore}, and holds it and the coordinators' memory to the swarm's records. Files go on the thread that has
@@ -51,7 +51,7 @@ public final class KvCacheRetention {
             Environment environment,
             Profile profile,
             @Nullable LocalSwarmRecords book,
-            ShardStore files,
+            ModelFileStore files,
             Supplier<List<StageMessage.LoadedShard>> loaded,
             ToIntFunction<StageMessage.LoadedShard> contextLength) {
         this.book = book;

@@ -23,7 +23,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** Lends KV cache files to other nodes through the piece server, and fetches theirs. One event loop. */
@@ -36,14 +36,14 @@ final class KvFileExchange {
     private final Context context;
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final PrefixStore shelf;
     private final WorkerExecutor workers;
     private final Map<Hash256, PrefixStore.Cut> lent = new HashMap<>();
     private final Map<Hash256, Long> expiries = new HashMap<>();
     private final Map<Hash256, LongConsumer> arriving = new HashMap<>();
 
-    KvFileExchange(Context context, PeerNetwork peers, CommandBus bus, ShardStore store, PrefixStore shelf, WorkerExecutor workers) {
+    KvFileExchange(Context context, PeerNetwork peers, CommandBus bus, ModelFileStore store, PrefixStore shelf, WorkerExecutor workers) {
         this.context = context;
         this.peers = peers;
         this.bus = bus;

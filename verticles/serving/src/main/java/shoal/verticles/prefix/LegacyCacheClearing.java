@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
@@ -61,7 +61,7 @@ final class LegacyCacheClearing {
         if (peer.is(Role.NODE)
                 && owed.remove(peer.id()) instanceof Set<Hash256> models
                 && peer.has(Feature.PREFIXES)
-                && !(peer.has(Extension.KV) && peer.has(Feature.RECORDS))) {
+                && !(peer.has(ProtocolExtension.KV) && peer.has(Feature.RECORDS))) {
             models.forEach(model -> peer.ask(StreamKind.PREFIX, new PrefixMessage.Purge(model).toFrame(), TIMEOUT)
                     .onFailure(_ -> owe(peer.id(), List.of(model))));
         }

@@ -42,7 +42,7 @@ import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.disk.KvCacheFolder;
-import shoal.verticles.store.FileWriter;
+import shoal.verticles.store.StoreFileMover;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -377,7 +377,7 @@ public final class PrefixStore {
     }
 
     private static Path write(Path target, PrefixHeader header, Content content) throws IOException {
-        FileWriter.requireSpace(
+        StoreFileMover.requireSpace(
                 Objects.requireNonNull(target.getParent()),
                 PrefixWriter.sizeBytes(header) + SPARE_BYTES,
                 "a prefix of " + header.positions() + " tokens");

@@ -36,7 +36,7 @@ import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** Does what a coordinator asks about kept prefixes. Files travel between nodes by the piece server and the fetcher. */
 public final class PrefixVerticle extends VerticleBase {
@@ -50,7 +50,7 @@ public final class PrefixVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final PrefixStore shelf;
 
     /** The type of the pages whose order names none. */
@@ -69,7 +69,7 @@ public final class PrefixVerticle extends VerticleBase {
     private record Asker(NodeId coordinator, KvCacheOwner owner, boolean isRecent, KvProgressReporter progress) {}
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
-    public PrefixVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ShardStore store, PrefixStore shelf) {
+    public PrefixVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ModelFileStore store, PrefixStore shelf) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;

@@ -22,7 +22,7 @@ import shoal.bridge.prefix.PrefillReceiver;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.prefix.PrefillChoice;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
@@ -126,8 +126,8 @@ public final class RemotePrefillClient implements PromptSource {
             if (!offer.kind().model().equals(kind.get().model()) || offer.mostTokens() < tokens.length) {
                 throw new IOException("it takes only " + offer.mostTokens() + " tokens of its model");
             }
-            if (CorrectedOrder.isMarked(offer.kind().order())
-                    != CorrectedOrder.isMarked(kind.get().order())) {
+            if (CorrectedModelMark.isMarked(offer.kind().order())
+                    != CorrectedModelMark.isMarked(kind.get().order())) {
                 throw new IOException(
                         "its version of Shoal computes this model otherwise than the publisher. Upgrade it");
             }

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import shoal.codec.base.Bounds;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
@@ -53,7 +53,7 @@ final class RemotePrefillStream implements AutoCloseable {
 
     /** Whether the other end has answered, and is of 0.6 or later. */
     boolean knowsInt8() {
-        return stream.succeeded() && stream.result().peer().has(Extension.KV);
+        return stream.succeeded() && stream.result().peer().has(ProtocolExtension.KV);
     }
 
     void send(PrefillMessage message) {

@@ -20,7 +20,7 @@ import shoal.bridge.prefix.PrefillReader;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
@@ -163,7 +163,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
                         Stage first = whole.stages().getFirst().stage();
                         var kind = new StateKind(
                                 model,
-                                CorrectedOrder.marked(
+                                CorrectedModelMark.marked(
                                         own, Corrections.applyTo(first.source().header())),
                                 first.cacheFormat().label());
                         return stream.send(

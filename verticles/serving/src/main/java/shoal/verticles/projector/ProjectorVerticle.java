@@ -21,7 +21,7 @@ import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -36,11 +36,11 @@ public final class ProjectorVerticle extends VerticleBase {
     private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private volatile boolean stopped;
     private int waiting;
 
-    public ProjectorVerticle(PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store) {
+    public ProjectorVerticle(PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

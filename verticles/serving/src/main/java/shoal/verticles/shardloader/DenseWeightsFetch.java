@@ -13,17 +13,17 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.experts.NodeExperts;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** Fetches only the trunk of layers whose experts will be paged, so that the node answers before it has them. */
 final class DenseWeightsFetch {
     private final Vertx vertx;
     private final CommandBus bus;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final NodeExperts experts;
 
-    DenseWeightsFetch(Vertx vertx, CommandBus bus, ShardStore store, NodeExperts experts) {
+    DenseWeightsFetch(Vertx vertx, CommandBus bus, ModelFileStore store, NodeExperts experts) {
         this.vertx = vertx;
         this.bus = bus;
         this.store = store;

@@ -54,7 +54,7 @@ import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LocalFileFinder;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -69,7 +69,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final PeerNetwork endpoint;
     private final CommandBus bus;
     private final Profile profile;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final @Nullable NodeExperts experts;
     private final List<Endpoint> bootstrap;
     private final Map<Command.LoadShard, Future<Result.ShardReady>> loading = new HashMap<>();
@@ -96,7 +96,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** One that fetches all experts before a stage is ready. */
     public ShardLoaderVerticle(
-            Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, ShardStore store) {
+            Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store) {
         this(environment, endpoint, bus, profile, store, null);
     }
 
@@ -105,7 +105,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
             PeerNetwork endpoint,
             CommandBus bus,
             Profile profile,
-            ShardStore store,
+            ModelFileStore store,
             @Nullable NodeExperts experts) {
         this.environment = environment;
         this.experts = experts;

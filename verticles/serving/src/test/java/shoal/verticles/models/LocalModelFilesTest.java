@@ -18,7 +18,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** What a removal deletes outside the store. */
 class LocalModelFilesTest {
@@ -30,11 +30,11 @@ class LocalModelFilesTest {
 
     private final Vertx vertx = Vertx.vertx();
     private final CommandBus bus = CommandBus.install(vertx);
-    private final Map<String, ShardStore> stores = new HashMap<>();
+    private final Map<String, ModelFileStore> stores = new HashMap<>();
 
     @AfterEach
     void close() throws IOException {
-        for (ShardStore store : stores.values()) {
+        for (ModelFileStore store : stores.values()) {
             store.close();
         }
         vertx.close().await();
@@ -74,7 +74,7 @@ class LocalModelFilesTest {
         Path store = directory.resolve(name);
         if (!stores.containsKey(name)) {
             new SwarmStore(store).found(new Charter(name, name, false, List.of(), List.of(), List.of(), 0), name);
-            stores.put(name, ShardStore.open(LocalSwarmRecords.files(store), BlockHasher.plain()));
+            stores.put(name, ModelFileStore.open(LocalSwarmRecords.files(store), BlockHasher.plain()));
         }
         return new LocalModelFiles(
                 stores.get(name),

@@ -34,7 +34,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.hub.RemoteModel;
+import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.web.RetryPolicy;
 
 /** Each {@link #start} stands for a new process. */
@@ -50,7 +50,7 @@ class StreamingHashPassTest {
     private final byte[] bytes = new byte[32 * PIECE + 77];
     private final Pieces pieces = Pieces.of(bytes.length);
     private final Bitfield own = Bitfield.of(BitSet.valueOf(new long[] {0x1_00F0_0F01L}), pieces.count());
-    private final List<RemoteModel> remotes = new ArrayList<>();
+    private final List<RemoteGgufReader> remotes = new ArrayList<>();
     private final List<Duration> pauses = new CopyOnWriteArrayList<>();
     private String listedHash = "";
 
@@ -65,7 +65,7 @@ class StreamingHashPassTest {
 
     @AfterEach
     void close() {
-        remotes.forEach(RemoteModel::close);
+        remotes.forEach(RemoteGgufReader::close);
         hub.close();
     }
 
@@ -156,7 +156,7 @@ class StreamingHashPassTest {
                 return Duration.ofHours(1);
             }
         };
-        remotes.add(new RemoteModel(
+        remotes.add(new RemoteGgufReader(
                 Map.of("HF_ENDPOINT", hub.endpoint(), "HF_HOME", folder.toString()), origins, patient, pauses::add));
         return new StreamingHashPass(remotes.getLast(), origins, folder.resolve("m.share"));
     }

@@ -54,7 +54,7 @@ import shoal.verticles.inferencestage.InferenceStageVerticle;
 import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.shardloader.ShardLoaderVerticle;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.StoredFile;
 
 /** LOAD_SHARD for some layers of an unmodified model file that a rendezvous seeds. */
@@ -121,7 +121,7 @@ class LayersLoadTest {
         assertTrue(progress != null && progress.shardId() == 7 && progress.size() < bytes.length, () -> "" + progress);
         StageMessage.Loaded loaded = await(node.bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded()));
         assertEquals(new LayerRange(4, 6), loaded.shards().getFirst().layers());
-        var catalog = StoreCatalog.open(node.root, node.store.shardsDirectory());
+        var catalog = OfflineStoreListing.open(node.root, node.store.shardsDirectory());
         awaitUsers(catalog, List.of("layers 4-6"));
 
         load(node, 7, new LayerRange(7, 7), root); // as the file is cut later, with the same number
@@ -331,7 +331,7 @@ class LayersLoadTest {
         }
     }
 
-    private static void awaitUsers(StoreCatalog catalog, List<String> users) throws Exception {
+    private static void awaitUsers(OfflineStoreListing catalog, List<String> users) throws Exception {
         long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
         while (!catalog.find("stories.gguf").users().equals(users)) {
             assertTrue(System.nanoTime() < end, () -> "not used for " + users);

@@ -67,8 +67,8 @@ import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.FileWriter;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.StoreFileMover;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** The rules for conversations' files, with a real store and a real swarm's records. */
@@ -85,7 +85,7 @@ final class KvDiskCacheTest {
     private ModelFile model;
     private Stage stage;
     private SequenceMemory memory;
-    private ShardStore models;
+    private ModelFileStore models;
     private LocalSwarmRecords book;
     private MachineKvRetentionPolicy rules;
     private PrefixStore shelf;
@@ -104,7 +104,7 @@ final class KvDiskCacheTest {
         Batch batch = Batch.ofTokens(memory, 0, new int[TURN], Batch.Wanted.NONE);
         stage.run(batch, MemorySegment.ofArray(new float[TURN * stage.outputWidth()]));
         size = PrefixWriter.sizeBytes(header(prompt(0, 1), FRONT));
-        models = ShardStore.open(directory.resolve("node"), BlockHasher.plain());
+        models = ModelFileStore.open(directory.resolve("node"), BlockHasher.plain());
         book = new SwarmStore(directory)
                 .found(new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk");
         start(null);
@@ -211,7 +211,7 @@ final class KvDiskCacheTest {
     @Test
     void cachesCountInTheDiskLimitAndItsReserve() throws IOException {
         long free = directory.toFile().getUsableSpace();
-        assertTrue(models.caches().limitBytes() < free - FileWriter.reserveBytes(directory) / 2);
+        assertTrue(models.caches().limitBytes() < free - StoreFileMover.reserveBytes(directory) / 2);
         models.limit(3 * size);
         assertTrue(
                 assertThrows(IOException.class, () -> talk(1, 4)).getMessage().endsWith("shoal config set disk"));

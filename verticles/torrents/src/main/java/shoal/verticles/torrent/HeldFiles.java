@@ -22,7 +22,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.PooledBuffer;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** The store's files as the swarms see them, and the way by which their bytes leave: in turns under the piece server's upload limits. */
@@ -32,7 +32,7 @@ final class HeldFiles {
     private static final int BATCHES_PER_SECOND = 8;
 
     final Vertx vertx;
-    final ShardStore store;
+    final ModelFileStore store;
 
     private final CommandBus bus;
     private final long lowestLimit;
@@ -41,7 +41,7 @@ final class HeldFiles {
     /** The turns that each leecher waits for; the piece server does not answer those of one that has left. */
     private final Map<String, Set<Promise<TransferMessage.UploadTurn>>> waiting = new HashMap<>();
 
-    HeldFiles(Vertx vertx, ShardStore store, CommandBus bus, Profile.Upload limits) {
+    HeldFiles(Vertx vertx, ModelFileStore store, CommandBus bus, Profile.Upload limits) {
         this.vertx = vertx;
         this.store = store;
         this.bus = bus;

@@ -29,7 +29,7 @@ import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.hub.TorrentModelSelector;
 import shoal.verticles.store.V1TorrentUpgrade;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -43,7 +43,7 @@ final class LinkOpening {
     private static final long TREE_TIMEOUT_NANOS = 2_000_000_000L;
 
     private final Vertx vertx;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final TorrentSwarm swarm;
     /** The link as requested, with its choice of files. The swarm may stem from another link. */

@@ -30,7 +30,7 @@ import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.mse.CalledStream;
 import shoal.verticles.torrent.spi.ByteStream;
@@ -46,7 +46,7 @@ public final class TorrentVerticle extends VerticleBase {
     private static final long TICK_MILLIS = 250;
 
     private final Environment environment;
-    private final ShardStore store;
+    private final ModelFileStore store;
     private final CommandBus bus;
     private final Profile profile;
     private final List<URI> ownTrackers;
@@ -73,18 +73,18 @@ public final class TorrentVerticle extends VerticleBase {
      *     {@code torrent.public}
      */
     public TorrentVerticle(
-            Environment environment, ShardStore store, CommandBus bus, Profile profile, List<URI> ownTrackers) {
+            Environment environment, ModelFileStore store, CommandBus bus, Profile profile, List<URI> ownTrackers) {
         this(environment, store, bus, profile, ownTrackers, true);
     }
 
     /** For a command that wants one torrent: the store's other files are never announced or served. */
-    public static TorrentVerticle forLinks(Environment environment, ShardStore store, CommandBus bus, Profile profile) {
+    public static TorrentVerticle forLinks(Environment environment, ModelFileStore store, CommandBus bus, Profile profile) {
         return new TorrentVerticle(environment, store, bus, profile, List.of(), false);
     }
 
     private TorrentVerticle(
             Environment environment,
-            ShardStore store,
+            ModelFileStore store,
             CommandBus bus,
             Profile profile,
             List<URI> ownTrackers,

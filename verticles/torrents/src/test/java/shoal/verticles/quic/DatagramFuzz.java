@@ -24,8 +24,8 @@ public final class DatagramFuzz implements Fuzzed {
     @Override
     public List<byte[]> seeds() {
         var seeds = new ArrayList<byte[]>();
-        for (byte type = Datagram.DIRECT; type <= Datagram.CHECK; type++) {
-            seeds.add(datagram(type, new byte[Datagram.BIND_BYTES]));
+        for (byte type = NatDatagramCodec.DIRECT; type <= NatDatagramCodec.CHECK; type++) {
+            seeds.add(datagram(type, new byte[NatDatagramCodec.BIND_BYTES]));
         }
         // The long header of QUIC version 1, which begins a link; then a probe, and a packet in two halves.
         byte[] first = ByteBuffer.allocate(1_200)
@@ -35,16 +35,16 @@ public final class DatagramFuzz implements Fuzzed {
                 .array();
         seeds.add(first);
         seeds.add(Fuzzed.join(
-                datagram(Datagram.DIRECT, first),
-                datagram(Datagram.DIRECT, new byte[] {1, 1}),
-                datagram(Datagram.DIRECT, new byte[] {3, 1, 0x40}),
-                datagram(Datagram.DIRECT, new byte[] {4, 1, 0})));
+                datagram(NatDatagramCodec.DIRECT, first),
+                datagram(NatDatagramCodec.DIRECT, new byte[] {1, 1}),
+                datagram(NatDatagramCodec.DIRECT, new byte[] {3, 1, 0x40}),
+                datagram(NatDatagramCodec.DIRECT, new byte[] {4, 1, 0})));
         return seeds;
     }
 
     private byte[] datagram(byte type, byte[] payload) {
         ByteBuf datagram =
-                Datagram.begin(type, 1, routing.mark(), 1, payload.length).writeBytes(payload);
+                NatDatagramCodec.begin(type, 1, routing.mark(), 1, payload.length).writeBytes(payload);
         try {
             return ByteBufUtil.getBytes(datagram);
         } finally {
@@ -54,7 +54,7 @@ public final class DatagramFuzz implements Fuzzed {
 
     @Override
     public void read(byte[] input) throws Exception {
-        Underlay underlay = routing.underlay();
+        UdpPacketRouter underlay = routing.underlay();
         underlay.socket()
                 .eventLoop()
                 .submit(() -> {
@@ -62,11 +62,11 @@ public final class DatagramFuzz implements Fuzzed {
                     for (InetSocketAddress from : List.of((InetSocketAddress) sender.getLocalSocketAddress(), tunnel)) {
                         for (byte[] datagram : Fuzzed.split(input)) {
                             underlay.read(new io.netty.channel.socket.DatagramPacket(
-                                    Datagram.allocate(datagram.length).writeBytes(datagram), underlay.local(), from));
+                                    NatDatagramCodec.allocate(datagram.length).writeBytes(datagram), underlay.local(), from));
                         }
                         underlay.readComplete();
                     }
-                    routing.links().all().forEach(Link::close);
+                    routing.links().all().forEach(MigratingPath::close);
                 })
                 .get();
         assertTrue(underlay.socket().isActive(), "the socket that all peers share is closed");

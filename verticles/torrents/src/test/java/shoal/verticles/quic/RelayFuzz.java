@@ -45,7 +45,7 @@ public final class RelayFuzz implements Fuzzed {
 
     @Override
     public List<byte[]> seeds() {
-        byte[] bind = datagram(Datagram.BIND, own, new byte[Datagram.BIND_BYTES]);
+        byte[] bind = datagram(NatDatagramCodec.BIND, own, new byte[NatDatagramCodec.BIND_BYTES]);
         byte[] first = ByteBuffer.allocate(1_200)
                 .put((byte) 0xc0)
                 .putInt(1)
@@ -53,17 +53,17 @@ public final class RelayFuzz implements Fuzzed {
                 .array();
         Mark itself = relay.routing().mark();
         return List.of(
-                Fuzzed.join(bind, datagram(Datagram.SEND, own, new byte[1])),
-                Fuzzed.join(bind, datagram(Datagram.SEND, new Mark(1, (short) 1), new byte[1])),
+                Fuzzed.join(bind, datagram(NatDatagramCodec.SEND, own, new byte[1])),
+                Fuzzed.join(bind, datagram(NatDatagramCodec.SEND, new Mark(1, (short) 1), new byte[1])),
                 Fuzzed.join(
                         bind,
-                        datagram(Datagram.SEND, itself, first),
-                        datagram(Datagram.SEND, itself, new byte[] {3, 1, 0x40}),
-                        datagram(Datagram.SEND, itself, new byte[] {4, 1, 0})));
+                        datagram(NatDatagramCodec.SEND, itself, first),
+                        datagram(NatDatagramCodec.SEND, itself, new byte[] {3, 1, 0x40}),
+                        datagram(NatDatagramCodec.SEND, itself, new byte[] {4, 1, 0})));
     }
 
     private static byte[] datagram(byte type, Mark to, byte[] payload) {
-        ByteBuf datagram = Datagram.begin(type, 0, to, 1, payload.length).writeBytes(payload);
+        ByteBuf datagram = NatDatagramCodec.begin(type, 0, to, 1, payload.length).writeBytes(payload);
         try {
             return ByteBufUtil.getBytes(datagram);
         } finally {
@@ -72,12 +72,12 @@ public final class RelayFuzz implements Fuzzed {
     }
 
     private ByteBuf withCredentials(byte[] datagram) {
-        ByteBuf bytes = Datagram.allocate(datagram.length).writeBytes(datagram);
-        if (datagram.length >= Datagram.HEAD_BYTES) {
+        ByteBuf bytes = NatDatagramCodec.allocate(datagram.length).writeBytes(datagram);
+        if (datagram.length >= NatDatagramCodec.HEAD_BYTES) {
             bytes.setLong(1, registered.ticket());
         }
-        if (datagram.length >= Datagram.BIND_BYTES && datagram[0] == Datagram.BIND) {
-            seal.append(bytes.setLong(9, ++counter).writerIndex(Datagram.BIND_SEALED_BYTES))
+        if (datagram.length >= NatDatagramCodec.BIND_BYTES && datagram[0] == NatDatagramCodec.BIND) {
+            seal.append(bytes.setLong(9, ++counter).writerIndex(NatDatagramCodec.BIND_SEALED_BYTES))
                     .writerIndex(datagram.length);
         }
         return bytes;
@@ -85,7 +85,7 @@ public final class RelayFuzz implements Fuzzed {
 
     @Override
     public void read(byte[] input) throws Exception {
-        Underlay underlay = relay.routing().underlay();
+        UdpPacketRouter underlay = relay.routing().underlay();
         underlay.socket()
                 .eventLoop()
                 .submit(() -> {
@@ -96,7 +96,7 @@ public final class RelayFuzz implements Fuzzed {
                         }
                         underlay.readComplete();
                     }
-                    relay.routing().links().all().forEach(Link::close);
+                    relay.routing().links().all().forEach(MigratingPath::close);
                 })
                 .get();
         assertTrue(underlay.socket().isActive(), "the socket that all peers share is closed");

@@ -28,7 +28,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.fuzz.Fuzzed;
 import shoal.verticles.fuzz.Loop;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** The peer wire and its extensions, into a swarm that knows its metadata and one that asks for it. Neither is public, so none dials. */
 public final class PeerWireFuzz implements Fuzzed {
@@ -41,7 +41,7 @@ public final class PeerWireFuzz implements Fuzzed {
 
     public PeerWireFuzz() throws IOException {
         Profile profile = new ProfileReader().set("torrent.utp=false").read();
-        ShardStore store = ShardStore.open(Files.createTempDirectory(Path.of("."), "store"), BlockHasher.plain());
+        ModelFileStore store = ModelFileStore.open(Files.createTempDirectory(Path.of("."), "store"), BlockHasher.plain());
         Loop.run(() -> {
             network = new TorrentNetwork(Environment.ofProcess(), Loop.VERTX, profile, List.of(), null);
             files = new HeldFiles(Loop.VERTX, store, CommandBus.install(Loop.VERTX), profile.upload());

@@ -48,7 +48,7 @@ import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.peer.TorrentPeerSink;
 import shoal.verticles.pieces.CapturedLog;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /** What one peer can cost the others. The streams are in memory, and no test leaves room or time for a dial. */
 class StrangersTest {
@@ -73,7 +73,7 @@ class StrangersTest {
 
     private final TorrentLink link =
             TorrentLink.parseMagnet("magnet:?xt=urn:btih:" + info.v1Hash()).withInfo(info, Map.of());
-    private ShardStore store;
+    private ModelFileStore store;
     private TorrentNetwork network;
     private TorrentSwarm swarm;
     private int peers;
@@ -91,7 +91,7 @@ class StrangersTest {
                 .set("torrent.utp=false")
                 .set("torrent.connections=" + connections)
                 .read();
-        store = ShardStore.open(directory, BlockHasher.plain());
+        store = ModelFileStore.open(directory, BlockHasher.plain());
         on(context, () -> {
             network = new TorrentNetwork(Environment.ofProcess(), vertx, profile, List.of(), null);
             swarm = new TorrentSwarm(

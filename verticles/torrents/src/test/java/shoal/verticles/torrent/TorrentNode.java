@@ -25,8 +25,8 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.ShardStore;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** What one process has of files and torrents, on loopback and without the DHT. */
 public final class TorrentNode implements AutoCloseable {
@@ -35,7 +35,7 @@ public final class TorrentNode implements AutoCloseable {
 
     public final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(2));
     public final CommandBus bus = CommandBus.install(vertx);
-    public final ShardStore store;
+    public final ModelFileStore store;
     public final TorrentVerticle torrents;
 
     private final QuicEndpoint endpoint;
@@ -48,7 +48,7 @@ public final class TorrentNode implements AutoCloseable {
                 .set("torrent.utp=false");
         Stream.of(settings).forEach(reader::set);
         Profile profile = reader.read();
-        store = ShardStore.open(root, BlockHasher.plain());
+        store = ModelFileStore.open(root, BlockHasher.plain());
         endpoint = await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
@@ -62,7 +62,7 @@ public final class TorrentNode implements AutoCloseable {
                         QuicEndpoint.PROTOCOL)));
         await(vertx.deployVerticle(new PieceServerVerticle(endpoint, store, bus, profile, seeded)));
         await(vertx.deployVerticle(new PieceFetcherVerticle(
-                endpoint, store, bus, profile, origins, new WebClient(Map.of(), new HubToken(Map.of())), List::of)));
+                endpoint, store, bus, profile, origins, new HttpDownloadClient(Map.of(), new HubToken(Map.of())), List::of)));
         torrents = new TorrentVerticle(Environment.ofProcess(), store, bus, profile, List.of())
                 .publishingOnly(name -> !name.equals(UNNAMED));
         await(vertx.deployVerticle(torrents));

@@ -23,7 +23,7 @@ import shoal.verticles.api.http.AllowedOrigins;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.identity.Authority;
@@ -47,9 +47,9 @@ public final class Entrance implements AllowedOrigins {
     private final Profile profile;
     private final ServerKeys keys;
     private final @Nullable Machine machine;
-    private final ArrayDeque<Promise<EntranceMessage.Entrance>> askers = new ArrayDeque<>();
+    private final ArrayDeque<Promise<PageAccessMessage.Entrance>> askers = new ArrayDeque<>();
     private volatile SwarmOrigins known = new SwarmOrigins(
-            new EntranceMessage.Entrance("", null, null, null, null, null), PageCard.CLOSED, Map.of(), null, null, null);
+            new PageAccessMessage.Entrance("", null, null, null, null, null), PageCard.CLOSED, Map.of(), null, null, null);
 
     @SuppressWarnings("NullAway.Init")
     private Listeners listeners;
@@ -124,8 +124,8 @@ public final class Entrance implements AllowedOrigins {
         driver.feed(new EntranceInput.Changed());
     }
 
-    private Future<EntranceMessage.Entrance> ask(EntranceInput input) {
-        Promise<EntranceMessage.Entrance> settled = Promise.promise();
+    private Future<PageAccessMessage.Entrance> ask(EntranceInput input) {
+        Promise<PageAccessMessage.Entrance> settled = Promise.promise();
         askers.add(settled);
         driver.feed(input);
         return settled.future();
@@ -157,7 +157,7 @@ public final class Entrance implements AllowedOrigins {
                 work(() -> new EntranceInput.Certified(certificates().tend(book().isAdministrator(), generation)));
             case EntranceEffect.AnswerFor answer -> work(() -> answerFor(answer.names()));
             case EntranceEffect.Publish(SwarmOrigins origins) -> known = origins;
-            case EntranceEffect.Settled(EntranceMessage.Entrance entrance) ->
+            case EntranceEffect.Settled(PageAccessMessage.Entrance entrance) ->
                 askers.remove().complete(entrance);
             case EntranceEffect.Warn(String text) -> LOG.warn("{}", text);
         }
@@ -208,7 +208,7 @@ public final class Entrance implements AllowedOrigins {
                         failure -> LOG.info("no certificate from {}: {}", signer.toShortHex(), failure.getMessage()));
     }
 
-    private Future<String> grant(EntranceMessage.EntranceOrder order, String wish) {
+    private Future<String> grant(PageAccessMessage.EntranceOrder order, String wish) {
         return book().isAdministrator() && OtherPages.maySeeText(book(), order.from())
                 ? vertx.executeBlocking(
                         () -> certificates().grant(wish, book().administrators().contains(order.from())))

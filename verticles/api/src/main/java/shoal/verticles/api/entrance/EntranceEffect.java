@@ -3,7 +3,7 @@ package shoal.verticles.api.entrance;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.identity.KeyedChain;
 import shoal.verticles.lan.NameResponder;
@@ -32,7 +32,7 @@ sealed interface EntranceEffect {
 
     record Publish(SwarmOrigins origins) implements EntranceEffect {}
 
-    record Settled(EntranceMessage.Entrance entrance) implements EntranceEffect {}
+    record Settled(PageAccessMessage.Entrance entrance) implements EntranceEffect {}
 
     record Warn(String text) implements EntranceEffect {}
 }

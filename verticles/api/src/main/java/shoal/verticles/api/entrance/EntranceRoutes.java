@@ -17,7 +17,7 @@ import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.membership.PeopleRecord;
 import tools.jackson.databind.node.ObjectNode;
@@ -35,7 +35,7 @@ record EntranceRoutes(
     }
 
     private void entrance(RoutingContext request) {
-        EntranceMessage.Entrance now = known.get().entrance();
+        PageAccessMessage.Entrance now = known.get().entrance();
         request.response().putHeader("Cache-Control", "no-store");
         boolean offers = !new OriginPolicy(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
         ObjectNode json = JsonResponses.object()

@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.KeyedChain;
 import shoal.verticles.identity.SwarmCertificates;
@@ -95,7 +95,7 @@ record Offering(
                 .filter(Objects::nonNull)
                 .collect(Collectors.joining(" "));
         return new SwarmOrigins(
-                new EntranceMessage.Entrance(
+                new PageAccessMessage.Entrance(
                         Listeners.origin(false, isOpen ? lan.host() : api.hostHere(), port),
                         isOpen ? null : Objects.requireNonNullElse(lan.whyNot(), troubles),
                         lasting,

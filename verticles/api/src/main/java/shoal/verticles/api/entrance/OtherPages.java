@@ -21,7 +21,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
@@ -132,7 +132,7 @@ final class OtherPages {
     }
 
     /** @param grant turns a wish into the answer to it */
-    Future<MemberOrder.Entrance> answer(EntranceMessage.EntranceOrder order, Function<String, Future<String>> grant) {
+    Future<MemberOrder.Entrance> answer(PageAccessMessage.EntranceOrder order, Function<String, Future<String>> grant) {
         if (withPage().noneMatch(order.from()::equals)) {
             return Future.failedFuture("the machine has no page");
         }

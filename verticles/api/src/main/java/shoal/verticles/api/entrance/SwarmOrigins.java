@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.AllowedOrigins;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.identity.KeyedChain;
 import shoal.verticles.identity.SwarmNames;
 
@@ -22,7 +22,7 @@ import shoal.verticles.identity.SwarmNames;
  * @param root the authority's, as PEM
  */
 record SwarmOrigins(
-        EntranceMessage.Entrance entrance,
+        PageAccessMessage.Entrance entrance,
         PageCard own,
         Map<NodeId, PageCard> others,
         @Nullable SwarmNames names,

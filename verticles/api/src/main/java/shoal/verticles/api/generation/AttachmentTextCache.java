@@ -20,7 +20,7 @@ import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.api.routing.RequestQueues;
-import shoal.verticles.api.routing.Requester;
+import shoal.verticles.api.routing.WaitingClient;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.document.Document;
 import shoal.verticles.document.DocumentFault;
@@ -127,7 +127,7 @@ public final class AttachmentTextCache {
     }
 
     /** Puts its text in the place of each file of a conversation, or why it has none. */
-    Future<?> readAll(Requester request, ObjectNode body, RequestWarnings warnings) {
+    Future<?> readAll(WaitingClient request, ObjectNode body, RequestWarnings warnings) {
         return bodies.onWorker(request.user(), () -> readAllButPacked(body, warnings))
                 .compose(packed -> Future.all(packed.stream()
                         .map(sent -> read(request, sent).map(document -> {
@@ -164,7 +164,7 @@ public final class AttachmentTextCache {
         document.refusal("the file").ifPresentOrElse(part::fail, () -> part.replaceBy(document.text()));
     }
 
-    private Future<Document> read(Requester request, Sent sent) {
+    private Future<Document> read(WaitingClient request, Sent sent) {
         String user = request.user();
         var key = new Key(Users.scope(user), sent.hash, sent.pages);
         if (kept.get(key) instanceof Document known) {

@@ -20,10 +20,10 @@ import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.api.routing.BackgroundRequester;
+import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.JobFailoverDriver;
-import shoal.verticles.api.routing.Requester;
+import shoal.verticles.api.routing.WaitingClient;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -42,7 +42,7 @@ final class GenerationExchange {
     private final RequestWarnings warnings;
 
     /** Null for an answer that another machine began. */
-    private final @Nullable Requester requester;
+    private final @Nullable WaitingClient requester;
 
     /** Null unless the requester is an HTTP client. */
     private final @Nullable RoutingContext request;
@@ -51,7 +51,7 @@ final class GenerationExchange {
     private final Promise<Void> started = Promise.promise();
     private final List<JobFailoverDriver> generations = new ArrayList<>();
     private final List<CompletionChoice> choices = new ArrayList<>();
-    private final AnswerReceipts receipts;
+    private final SignedReceiptWriter receipts;
     private final List<Runnable> earlyNews = new ArrayList<>();
     private IntFunction<JobMessage.Client> clients = _ -> {
         throw new IllegalStateException("it has not started");
@@ -76,7 +76,7 @@ final class GenerationExchange {
             ModelCard model,
             TranslatedRequest translation,
             RequestWarnings warnings,
-            @Nullable Requester requester,
+            @Nullable WaitingClient requester,
             @Nullable RoutingContext request) {
         this.requester = requester;
         this.shared = shared;
@@ -88,8 +88,8 @@ final class GenerationExchange {
         wanted = translation.request();
         form = translation.form();
         streamed = wanted.stream();
-        log = new StreamEventLog(form.framing(), requester instanceof BackgroundRequester absent ? absent : null);
-        receipts = new AnswerReceipts(log::add);
+        log = new StreamEventLog(form.framing(), requester instanceof DetachedClient absent ? absent : null);
+        receipts = new SignedReceiptWriter(log::add);
         shared.metrics().begun();
     }
 

@@ -24,10 +24,10 @@ import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.RequestWarnings;
-import shoal.verticles.api.routing.BackgroundRequester;
+import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.Requester;
+import shoal.verticles.api.routing.WaitingClient;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -74,13 +74,13 @@ public final class GenerationService {
 
     /** Queues, routes and runs a request that no HTTP client waits for. @param body must ask for a stream */
     public Future<?> stream(
-            BackgroundRequester requester, ObjectNode body, BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
+            DetachedClient requester, ObjectNode body, BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
         return models.answer(requester, body, model -> generate(requester, null, body, model, translator));
     }
 
     /** @param request null for an absent requester */
     private Future<Void> generate(
-            Requester requester,
+            WaitingClient requester,
             @Nullable RoutingContext request,
             ObjectNode body,
             ModelCard model,
@@ -107,7 +107,7 @@ public final class GenerationService {
         return check(models.clusterView().requester(request), body);
     }
 
-    private Future<RequestWarnings> check(Requester requester, ObjectNode body) {
+    private Future<RequestWarnings> check(WaitingClient requester, ObjectNode body) {
         return bodies.checked(requester.user(), requester.route(), body)
                 .compose(
                         warnings -> documents.readAll(requester, body, warnings).map(warnings));

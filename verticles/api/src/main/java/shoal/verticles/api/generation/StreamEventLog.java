@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.api.routing.BackgroundRequester;
+import shoal.verticles.api.routing.DetachedClient;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -15,7 +15,7 @@ import tools.jackson.databind.node.ObjectNode;
  */
 final class StreamEventLog {
     private final StreamFraming framing;
-    private final @Nullable BackgroundRequester absent;
+    private final @Nullable DetachedClient absent;
     private final List<String> events = new ArrayList<>();
     /** The listeners, and the number of the next event that each lacks. */
     private final Map<HttpServerResponse, Integer> hearers = new HashMap<>();
@@ -23,7 +23,7 @@ final class StreamEventLog {
     private boolean over;
 
     /** @param absent gets the events as they are, and then none is kept */
-    StreamEventLog(StreamFraming framing, @Nullable BackgroundRequester absent) {
+    StreamEventLog(StreamFraming framing, @Nullable DetachedClient absent) {
         this.absent = absent;
         this.framing = framing;
     }

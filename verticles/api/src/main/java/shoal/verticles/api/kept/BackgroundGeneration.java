@@ -22,7 +22,7 @@ import shoal.verticles.api.http.FailureHandler;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.openai.OpenAiRoutes;
-import shoal.verticles.api.routing.BackgroundRequester;
+import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.trace.Span;
 import shoal.verticles.trace.Tracer;
@@ -65,7 +65,7 @@ final class BackgroundGeneration {
     private long retryTimer = -1;
     private int retries;
 
-    /** @param copied as {@link BackgroundRequester#copied} */
+    /** @param copied as {@link DetachedClient#copied} */
     BackgroundGeneration(
             Shared shared, KeptAnswer answer, boolean isTakeover, Future<?> copied, Consumer<AnswerReplicaInput> replica) {
         this.shared = shared;
@@ -125,7 +125,7 @@ final class BackgroundGeneration {
     }
 
     /** One attempt at the rest of the answer. */
-    private final class Generation extends BackgroundRequester {
+    private final class Generation extends DetachedClient {
         private final Span span;
         private final ObjectNode last = JsonResponses.object();
         private List<RepetitionDetector> detectors = List.of();

@@ -16,7 +16,7 @@ import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ClusterStateView;
-import shoal.verticles.hub.ModelfileText;
+import shoal.verticles.hub.ModelfileCodec;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.node.StringNode;
 
@@ -66,7 +66,7 @@ record OllamaModels(ClusterStateView clusterView) {
         ModelFacts facts = card.facts();
         String family = facts.architecture();
         ObjectNode json = entry(card)
-                .put("modelfile", ModelfileText.write(ModelName.tagged(card.name()), card.preset()))
+                .put("modelfile", ModelfileCodec.write(ModelName.tagged(card.name()), card.preset()))
                 .put("parameters", parameters(card))
                 .put(
                         "template",

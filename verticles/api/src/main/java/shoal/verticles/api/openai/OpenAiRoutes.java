@@ -6,7 +6,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.util.function.Function;
 import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.http.JsonResponses;
-import shoal.verticles.api.routing.BackgroundRequester;
+import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
 import tools.jackson.databind.node.ObjectNode;
@@ -36,7 +36,7 @@ public record OpenAiRoutes(ModelRouter models, GenerationService generator) {
     }
 
     /** Streams a chat's or a text's completion to this machine itself. */
-    public Future<?> complete(BackgroundRequester requester, ObjectNode body) {
+    public Future<?> complete(DetachedClient requester, ObjectNode body) {
         return generator.stream(
                 requester,
                 body,

@@ -30,7 +30,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.sending.FileResponses;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -45,7 +45,7 @@ public final class CopyRoutes {
     private static final String PATH = "/v1/shoal/copies/:digest";
 
     private final CommandBus bus;
-    private final @Nullable ShardStore store;
+    private final @Nullable ModelFileStore store;
     private final Supplier<ModelList> models;
     private final ClusterStateView clusterView;
     private final FileResponses responses;
@@ -54,7 +54,7 @@ public final class CopyRoutes {
     /** @param store null where the list of models is always empty */
     public CopyRoutes(
             CommandBus bus,
-            @Nullable ShardStore store,
+            @Nullable ModelFileStore store,
             Supplier<ModelList> models,
             ClusterStateView clusterView,
             Profile profile) {

@@ -18,7 +18,7 @@ import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.order.Order;
@@ -55,7 +55,7 @@ public record PeopleRoutes(
             return Future.succeededFuture();
         }
         String device = Bounds.abridge(body.path("device").asString(""), Member.MAX_NAME_BYTES);
-        return bus.ask(BusAddresses.REDEEM_LINK, new EntranceMessage.RedeemLink(ticket, device))
+        return bus.ask(BusAddresses.REDEEM_LINK, new PageAccessMessage.RedeemLink(ticket, device))
                 .recover(failure -> Future.failedFuture(refusal(failure)))
                 .onSuccess(given ->
                         write(request, JsonResponses.object().put("key", given.key()).put("name", given.name())));

@@ -194,10 +194,10 @@ public final class ClusterStateView {
     }
 
     /** Returns the same object at each call. Call it once the request has passed its guards. */
-    public Requester requester(RoutingContext request) {
-        String key = Requester.class.getName();
+    public WaitingClient requester(RoutingContext request) {
+        String key = WaitingClient.class.getName();
         if (request.get(key) == null) {
-            request.put(key, new HttpRequester(request, user(request), forwarder(request)));
+            request.put(key, new WaitingHttpClient(request, user(request), forwarder(request)));
         }
         return request.get(key);
     }

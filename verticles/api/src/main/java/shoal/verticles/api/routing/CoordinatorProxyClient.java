@@ -202,7 +202,7 @@ public final class CoordinatorProxyClient {
     }
 
     /** Fails if the coordinator is gone before it has answered. @param body in place of the request's own; null for that */
-    Future<Boolean> handOnWhole(Requester request, @Nullable Buffer body, NodeId coordinator, String model) {
+    Future<Boolean> handOnWhole(WaitingClient request, @Nullable Buffer body, NodeId coordinator, String model) {
         return handOn(request, body, coordinator, model, status -> {
             metrics.answered(status);
             return true;
@@ -210,7 +210,7 @@ public final class CoordinatorProxyClient {
     }
 
     private Future<Boolean> handOn(
-            Requester request, @Nullable Buffer body, NodeId coordinator, String model, IntPredicate wanted) {
+            WaitingClient request, @Nullable Buffer body, NodeId coordinator, String model, IntPredicate wanted) {
         Frame.DoorAsk ask = request.asAsk(body);
         return peers.connect(coordinator)
                 .compose(peer -> peer.open(StreamKind.DOOR))

@@ -132,7 +132,7 @@ public final class ModelRouter {
      * @param awaited is told now and then what a silent answer waits for, in machines' names
      */
     public JobFailoverDriver own(
-            @Nullable Requester request,
+            @Nullable WaitingClient request,
             ModelCard model,
             JobMessage.Job job,
             Consumer<JobMessage> client,
@@ -145,7 +145,7 @@ public final class ModelRouter {
                                 : job instanceof JobMessage.StartGeneration text
                                         ? text.client().user()
                                         : "");
-        BackgroundRequester absent = request instanceof BackgroundRequester it ? it : null;
+        DetachedClient absent = request instanceof DetachedClient it ? it : null;
         var answer = new JobFailoverDriver(
                 proxy,
                 own,
@@ -165,7 +165,7 @@ public final class ModelRouter {
     }
 
     /** As {@link #owning}, without an HTTP request. @param route starts the jobs, unless the whole request is handed on */
-    public Future<Boolean> answer(BackgroundRequester request, ObjectNode body, Function<ModelCard, Future<?>> route) {
+    public Future<Boolean> answer(DetachedClient request, ObjectNode body, Function<ModelCard, Future<?>> route) {
         return dispatch(request, body, route, _ -> false, true);
     }
 
@@ -177,7 +177,7 @@ public final class ModelRouter {
 
     /** The model stays loaded until the response is over. Another machine sees to that for what it hands on. */
     private Future<Boolean> dispatch(
-            Requester request,
+            WaitingClient request,
             ObjectNode body,
             Function<ModelCard, Future<?>> route,
             Predicate<String> meansDefault,
@@ -197,18 +197,18 @@ public final class ModelRouter {
                 }));
     }
 
-    private void list(Requester request, ModelCard model, Consumer<ApiException> fail) {
+    private void list(WaitingClient request, ModelCard model, Consumer<ApiException> fail) {
         InFlightRequest open = requests.open(request.user(), model.file(), request.forwarder());
         request.listed = open;
         open.answers(fail);
         request.onEnd(_ -> open.answered());
-        if (request instanceof BackgroundRequester absent) {
+        if (request instanceof DetachedClient absent) {
             open.recordedBy(absent.copied());
         }
     }
 
     /** A request that is handed on, or taken over, has had its turn at another machine. */
-    private Future<Void> turn(Requester request, ObjectNode body, ModelCard model, boolean isJob) {
+    private Future<Void> turn(WaitingClient request, ObjectNode body, ModelCard model, boolean isJob) {
         if (request.isForwarded() || request.isTakenOver()) {
             return Future.succeededFuture();
         }
@@ -225,14 +225,14 @@ public final class ModelRouter {
 
     /** One request on its way to a coordinator. */
     private final class Dispatch {
-        private final Requester request;
+        private final WaitingClient request;
         private final ObjectNode body;
         private final Function<ModelCard, Future<?>> route;
         private long sinceNanos;
         private @Nullable Throwable lost;
         private int admissions;
 
-        Dispatch(Requester request, ObjectNode body, Function<ModelCard, Future<?>> route) {
+        Dispatch(WaitingClient request, ObjectNode body, Function<ModelCard, Future<?>> route) {
             this.request = request;
             this.body = body;
             this.route = route;

@@ -80,7 +80,7 @@ public final class OnDemandModelLoader {
 
     /** Completes when the model is ready; never, if the client leaves before. It ends an earlier admission of the request. */
     Future<Void> acquire(
-            Requester request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
+            WaitingClient request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
         var wish = new ResidencyInput.Acquire(
                 ++requests, model.file(), keepMillis(request, body, isKept), Affinity.Conversation.NONE);
         var waiter = new Waiter(model.file(), spell);
@@ -107,7 +107,7 @@ public final class OnDemandModelLoader {
     }
 
     /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
-    private long keepMillis(Requester request, ObjectNode body, boolean isKept) {
+    private long keepMillis(WaitingClient request, ObjectNode body, boolean isKept) {
         long asked = ApiKeyAuthenticator.mayManage(request.person()) ? KeepAliveParser.millis(body) : Demand.UNSAID;
         if (asked != Demand.UNSAID || isKept || !isSet) {
             return asked;
@@ -133,7 +133,7 @@ public final class OnDemandModelLoader {
     }
 
     /** Keeps a client from giving up until its turn in the model's queue. */
-    Future<Void> keepWaiting(Requester request, ObjectNode body, ModelCard model, Future<Void> turn) {
+    Future<Void> keepWaiting(WaitingClient request, ObjectNode body, ModelCard model, Future<Void> turn) {
         if (turn.isComplete() || request.isOver()) {
             return turn;
         }
@@ -143,14 +143,14 @@ public final class OnDemandModelLoader {
     }
 
     /** @param whyUnloaded null if the model serves, and only other requests are in the way */
-    private static void keepAlive(Requester request, ObjectNode body, @Nullable String whyUnloaded) {
+    private static void keepAlive(WaitingClient request, ObjectNode body, @Nullable String whyUnloaded) {
         request.keepWaiting(
                 body,
                 Objects.requireNonNullElse(whyUnloaded, "earlier requests are being answered"),
                 whyUnloaded != null);
     }
 
-    static void tellWhy(Requester request, String why) {
+    static void tellWhy(WaitingClient request, String why) {
         if (!why.isEmpty()) {
             request.putHeader("Shoal-Waited", why.replaceAll("[^ -~]", "?"));
         }

@@ -25,14 +25,14 @@ final class ProxiedRequest {
         void reset();
     }
 
-    private final Requester request;
+    private final WaitingClient request;
     private final Sink response;
     private final FrameStream stream;
     private final IntPredicate wanted;
     private final Promise<Boolean> taken;
     private boolean over;
 
-    ProxiedRequest(Requester request, FrameStream stream, IntPredicate wanted, Promise<Boolean> taken) {
+    ProxiedRequest(WaitingClient request, FrameStream stream, IntPredicate wanted, Promise<Boolean> taken) {
         this.request = request;
         response = request.sink(stream);
         this.stream = stream;

@@ -73,7 +73,7 @@ public final class RequestQueues {
      *
      * @param jobs how many answers it asks for
      */
-    public Future<Void> turn(Requester request, Work work, String model, int jobs) {
+    public Future<Void> turn(WaitingClient request, Work work, String model, int jobs) {
         Promise<Void> turn = Promise.promise();
         if (request.isOver()) {
             return turn.future();

@@ -33,12 +33,12 @@ public final class TokenQuotaMeter {
     }
 
     /** A machine that takes an answer over cannot know whether the first one is dead, or only cut off and still counting. */
-    static boolean isFree(@Nullable Requester request) {
+    static boolean isFree(@Nullable WaitingClient request) {
         return request != null && request.isTakenOver();
     }
 
     /** @throws ApiException if the request is of such a person */
-    void requireTokens(Requester request) {
+    void requireTokens(WaitingClient request) {
         if (!isFree(request)
                 && request.person() instanceof Person person
                 && refusal(person.id()) instanceof String why) {

@@ -45,7 +45,7 @@ import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.EntranceMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
@@ -237,7 +237,7 @@ final class EntranceTest {
         var near = new PageCard("192.168.7.3", 8080, 2, 8444, "", null);
         var far = new PageCard("192.168.7.4", 8080, 3, 8443, "https://llm.example", null).fromAfar();
         var known = new SwarmOrigins(
-                new EntranceMessage.Entrance("", null, null, null, null, null),
+                new PageAccessMessage.Entrance("", null, null, null, null, null),
                 new PageCard("192.168.7.2", 8080, 1, 8443, "", null),
                 Map.of(Identity.create().nodeId(), near, Identity.create().nodeId(), far),
                 names,

@@ -31,7 +31,7 @@ import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 
 /**
  * The parts that a transfer command needs outside any cluster: an endpoint with its own key, a store and a local bus.
@@ -50,11 +50,11 @@ public final class CommandPeer implements AutoCloseable {
 
     final Vertx vertx;
     final CommandBus bus;
-    final ShardStore store;
+    final ModelFileStore store;
     final QuicEndpoint endpoint;
     final Profile profile;
 
-    private CommandPeer(Vertx vertx, ShardStore store, QuicEndpoint endpoint, CommandBus bus, Profile profile) {
+    private CommandPeer(Vertx vertx, ModelFileStore store, QuicEndpoint endpoint, CommandBus bus, Profile profile) {
         this.vertx = vertx;
         this.store = store;
         this.endpoint = endpoint;
@@ -172,10 +172,10 @@ public final class CommandPeer implements AutoCloseable {
         }
         var options = new VertxOptions().setPreferNativeTransport(true).setWorkerPoolSize(WORKERS);
         Vertx vertx = LibraryLoading.toItsEnd(() -> Vertx.vertx(options));
-        ShardStore store;
+        ModelFileStore store;
         try {
             BlockHasher blocks = hasher.join();
-            LibraryLoading.Loading<ShardStore, IOException> opening = () -> ShardStore.open(storeDirectory, blocks);
+            LibraryLoading.Loading<ModelFileStore, IOException> opening = () -> ModelFileStore.open(storeDirectory, blocks);
             store = PASSING.contains(storeDirectory) ? LibraryLoading.toItsEnd(opening) : opening.load();
         } catch (IOException | RuntimeException failure) {
             vertx.close();

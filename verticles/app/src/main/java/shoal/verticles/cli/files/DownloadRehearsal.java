@@ -16,7 +16,7 @@ import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
@@ -69,7 +69,7 @@ public final class DownloadRehearsal {
                             directory,
                             0,
                             new ProgressDisplay(environment))
-                    .run(new WebClient(variables, new HubToken(variables)));
+                    .run(new HttpDownloadClient(variables, new HubToken(variables)));
             Models.resolve("hf.co/shoal/rehearsal", environment.withVariables(variables));
         } finally {
             server.stop(0);

@@ -58,7 +58,7 @@ import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.TorrentVerticle;
 import shoal.verticles.web.BearerTokens;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Gets one file from peers whose addresses are given. */
@@ -258,7 +258,7 @@ public final class FetchCommand implements Callable<Integer> {
                 && (link == null || clients.isEmpty() && !swarm.isPublic())) {
             throw new MalformedException(nobodyNamed(link));
         }
-        WebClient web = webClient(webSeeds);
+        HttpDownloadClient web = httpDownloadClient(webSeeds);
         Files.createDirectories(out);
         try (CommandPeer peer =
                 CommandPeer.open(environment, out.resolve(".shoal"), listenAt(origins), secretFile, settings)) {
@@ -417,7 +417,7 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     /** @param typed the addresses that get the token; those inside a link or a torrent were not chosen by the user */
-    private WebClient webClient(List<URI> typed) throws IOException {
+    private HttpDownloadClient httpDownloadClient(List<URI> typed) throws IOException {
         BearerTokens tokens = new HubToken(environment.variables());
         if (tokenFile != null) {
             if (typed.isEmpty()) {
@@ -431,7 +431,7 @@ public final class FetchCommand implements Callable<Integer> {
                 tokens = tokens.with(address, token);
             }
         }
-        return new WebClient(environment.variables(), tokens);
+        return new HttpDownloadClient(environment.variables(), tokens);
     }
 
     /** Builds the profile. Defaults are valid, so only the options that were given are checked. */
@@ -485,7 +485,7 @@ public final class FetchCommand implements Callable<Integer> {
         try {
             long limit = rate == 0 ? peerRate : peerRate == 0 ? rate : Math.min(rate, peerRate);
             done = new WebDownload(environment, address, out, out.resolve(".shoal"), limit, progress)
-                    .run(webClient(List.of(address)));
+                    .run(httpDownloadClient(List.of(address)));
         } finally {
             progress.endLine();
         }

@@ -20,7 +20,7 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ExternalModel;
 import shoal.verticles.hub.ExternalModelScanner;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -51,24 +51,24 @@ public final class LsCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         List<ExternalModel> others = withOthers ? new ExternalModelScanner(environment.variables()).models() : List.of();
-        List<StoreCatalog> catalogs = store.isAbsent()
-                ? List.of(StoreCatalog.absent(
+        List<OfflineStoreListing> catalogs = store.isAbsent()
+                ? List.of(OfflineStoreListing.absent(
                         StoredModels.of(environment.variables()).root()))
                 : store.catalogs();
         // A checkout has no store in most folders, and its swarm's then stands for all.
-        StoreCatalog catalog = catalogs.stream()
+        OfflineStoreListing catalog = catalogs.stream()
                 .filter(each -> Files.exists(each.root()))
                 .findFirst()
                 .orElse(catalogs.getFirst());
-        var items = new ArrayList<StoreCatalog.Item>();
+        var items = new ArrayList<OfflineStoreListing.Item>();
         var fromWeb = new ArrayList<PartialHttpDownload.Left>();
-        for (StoreCatalog each : catalogs) {
+        for (OfflineStoreListing each : catalogs) {
             items.addAll(each.items());
             fromWeb.addAll(each.fromWeb());
         }
         long own = items.stream()
                         .filter(item -> !item.elsewhere())
-                        .mapToLong(StoreCatalog.Item::heldBytes)
+                        .mapToLong(OfflineStoreListing.Item::heldBytes)
                         .sum()
                 + fromWeb.stream().mapToLong(PartialHttpDownload.Left::heldBytes).sum();
         if (json) {
@@ -104,8 +104,8 @@ public final class LsCommand implements Callable<Integer> {
     }
 
     private void printForScripts(
-            List<StoreCatalog.Item> items, List<PartialHttpDownload.Left> fromWeb, long own, StoreCatalog catalog) {
-        for (StoreCatalog.Item item : items) {
+            List<OfflineStoreListing.Item> items, List<PartialHttpDownload.Left> fromWeb, long own, OfflineStoreListing catalog) {
+        for (OfflineStoreListing.Item item : items) {
             environment
                     .out()
                     .printf(
@@ -138,8 +138,8 @@ public final class LsCommand implements Callable<Integer> {
                             left.address());
         }
         long linked = items.stream()
-                .filter(StoreCatalog.Item::elsewhere)
-                .mapToLong(StoreCatalog.Item::heldBytes)
+                .filter(OfflineStoreListing.Item::elsewhere)
+                .mapToLong(OfflineStoreListing.Item::heldBytes)
                 .sum();
         environment
                 .out()
@@ -193,7 +193,7 @@ public final class LsCommand implements Callable<Integer> {
         return file;
     }
 
-    private static Map<String, Object> described(StoreCatalog.Item item) {
+    private static Map<String, Object> described(OfflineStoreListing.Item item) {
         var file = new LinkedHashMap<String, Object>();
         file.put("name", item.metainfo().name());
         file.put("path", item.path().toString());

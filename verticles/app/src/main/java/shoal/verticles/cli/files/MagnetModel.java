@@ -37,11 +37,11 @@ import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.LocalFileFinder;
-import shoal.verticles.store.ShardStore;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.torrent.TorrentVerticle;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** Turns a magnet link or a torrent into a model: one that this machine has already, or else a download into a store. */
 final class MagnetModel {
@@ -67,7 +67,7 @@ final class MagnetModel {
      */
     FoundModel find(@Nullable Path store, boolean early) throws IOException {
         StoredModels stored = StoredModels.of(environment.variables());
-        for (StoreCatalog.Item item : stored.itemsWithSwarms()) {
+        for (OfflineStoreListing.Item item : stored.itemsWithSwarms()) {
             if (item.isWhole() && isMeant(item.metainfo())) {
                 return new FoundModel(item.path());
             }
@@ -128,7 +128,7 @@ final class MagnetModel {
     }
 
     /** Takes the metadata from a copy, so that the link works when its peers are gone. Only a link without sources has all files hashed. */
-    private void identify(ShardStore store) throws IOException {
+    private void identify(ModelFileStore store) throws IOException {
         if (link.info() != null) {
             store.torrents().remember(link);
         }
@@ -148,7 +148,7 @@ final class MagnetModel {
         long quiet = peer.vertx.setTimer(
                 FetchCommand.QUIET_MILLIS,
                 _ -> progress.tellIfIdle("The model's header has not arrived yet. Ctrl-C ends the wait."));
-        var web = new WebClient(environment.variables(), new HubToken(environment.variables()));
+        var web = new HttpDownloadClient(environment.variables(), new HubToken(environment.variables()));
         BlockingWait.await(peer.deploy(new PieceFetcherVerticle(
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));

@@ -14,12 +14,12 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.CacheRepair;
+import shoal.verticles.hub.HubCacheRepair;
 import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.web.FileRepair;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** Restores a damaged model that Shoal has downloaded or converted. A user's own file is never written to. */
 public final class ModelOrigins {
@@ -59,7 +59,7 @@ public final class ModelOrigins {
             boolean isSound = check.wrongRanges(repair.file()).isEmpty();
             if (!isSound
                     && (WebModel.restore(repair, environment)
-                            || new CacheRepair(environment.variables(), QUIET).restore(repair))) {
+                            || new HubCacheRepair(environment.variables(), QUIET).restore(repair))) {
                 LOG.warn("{} is sound again.", repair.file());
                 isSound = true;
             }
@@ -67,7 +67,7 @@ public final class ModelOrigins {
                 begun.remove(metainfo.piecesRoot());
             }
         } catch (IOException failure) {
-            warn(damaged, WebClient.reason(failure));
+            warn(damaged, HttpDownloadClient.reason(failure));
         } catch (MalformedException failure) {
             warn(damaged, String.valueOf(failure.getMessage()));
         }

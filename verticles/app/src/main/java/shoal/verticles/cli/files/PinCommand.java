@@ -10,7 +10,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Keeps files of a store from being evicted. */
@@ -42,8 +42,8 @@ public final class PinCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         for (String file : files) {
-            StoreCatalog catalog = store.catalogOf(file);
-            StoreCatalog.Item item = catalog.find(file);
+            OfflineStoreListing catalog = store.catalogOf(file);
+            OfflineStoreListing.Item item = catalog.find(file);
             catalog.pin(item, !off);
             if (json) {
                 var line = new LinkedHashMap<String, Object>();

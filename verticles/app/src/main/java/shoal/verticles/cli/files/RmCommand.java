@@ -25,7 +25,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -76,14 +76,14 @@ public final class RmCommand implements Callable<Integer> {
             if (sourcesOnly) {
                 throw new IOException("the swarm has no model " + file + "; shoal list shows what it has.");
             }
-            StoreCatalog catalog = store.catalogOf(file);
+            OfflineStoreListing catalog = store.catalogOf(file);
             PartialHttpDownload.Left left = catalog.findFromWeb(file);
             if (left != null) {
                 catalog.remove(left);
                 tell(left.name(), "address_hash", left.hash(), left.heldBytes(), null);
                 continue;
             }
-            StoreCatalog.Item item = catalog.find(file);
+            OfflineStoreListing.Item item = catalog.find(file);
             catalog.remove(item);
             boolean stays = Files.exists(item.path());
             Metainfo metainfo = item.metainfo();

@@ -12,7 +12,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 
 /** Which store a command looks at: the one that a profile names, or a directory. */
 final class StoreOptions {
@@ -42,21 +42,21 @@ final class StoreOptions {
     }
 
     /** The store, and those of the {@code up} and {@code join} in it. */
-    List<StoreCatalog> catalogs() throws IOException {
+    List<OfflineStoreListing> catalogs() throws IOException {
         StoredModels usual = StoredModels.of(environment.variables());
         boolean hasOnlySwarms = isDefault() && !Files.exists(usual.root()) && !isAbsent();
-        StoreCatalog top = hasOnlySwarms ? StoreCatalog.absent(usual.root()) : catalog();
+        OfflineStoreListing top = hasOnlySwarms ? OfflineStoreListing.absent(usual.root()) : catalog();
         var all = new ArrayList<>(List.of(top));
         for (Path node : (isDefault() ? usual : new StoredModels(top.root(), top.root())).swarmStores()) {
-            all.add(StoreCatalog.open(node, node.resolve("shards")));
+            all.add(OfflineStoreListing.open(node, node.resolve("shards")));
         }
         return all;
     }
 
     /** The first of {@link #catalogs} that has such a file; the store itself if none has. */
-    StoreCatalog catalogOf(String file) throws IOException {
-        List<StoreCatalog> all = catalogs();
-        for (StoreCatalog each : all) {
+    OfflineStoreListing catalogOf(String file) throws IOException {
+        List<OfflineStoreListing> all = catalogs();
+        for (OfflineStoreListing each : all) {
             if (has(each, file)) {
                 return each;
             }
@@ -68,7 +68,7 @@ final class StoreOptions {
         return has(catalogOf(file), file);
     }
 
-    private static boolean has(StoreCatalog catalog, String file) throws IOException {
+    private static boolean has(OfflineStoreListing catalog, String file) throws IOException {
         return catalog.findFromWeb(file) != null || catalog.items().stream().anyMatch(item -> item.isCalled(file));
     }
 
@@ -78,7 +78,7 @@ final class StoreOptions {
                 : MachineStore.find(environment, directory, MachineStore.OWNER, MachineStore.MEMBER);
     }
 
-    private StoreCatalog catalog() throws IOException {
+    private OfflineStoreListing catalog() throws IOException {
         var reader = environment.profileReader();
         if (config != null) {
             reader.file(config);
@@ -89,7 +89,7 @@ final class StoreOptions {
             reader.storeDirectory(environment.defaultStore().root());
         }
         Profile profile = reader.read();
-        return StoreCatalog.open(
+        return OfflineStoreListing.open(
                 profile.store().directoryPath(), profile.store().shardsPath());
     }
 }

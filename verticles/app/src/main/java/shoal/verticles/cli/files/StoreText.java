@@ -8,7 +8,7 @@ import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.hub.ExternalModel;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.store.PartialHttpDownload;
 
@@ -17,9 +17,9 @@ final class StoreText {
     private StoreText() {}
 
     static String of(
-            List<StoreCatalog.Item> items, List<PartialHttpDownload.Left> fromWeb, long ownBytes, Path root, TerminalSize size) {
+            List<OfflineStoreListing.Item> items, List<PartialHttpDownload.Left> fromWeb, long ownBytes, Path root, TerminalSize size) {
         var rows = new ArrayList<List<String>>(List.of(List.of("FILE", "SIZE", "NOTE")));
-        for (StoreCatalog.Item item : items) {
+        for (OfflineStoreListing.Item item : items) {
             // A loan is a cache on its way to another machine.
             if (!item.metainfo().name().endsWith(StoredFile.LOAN)) {
                 rows.add(List.of(

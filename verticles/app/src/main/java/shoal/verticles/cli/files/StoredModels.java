@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.DefaultStore;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 
 /** The files of the default store and of the stores directly below it, as commands that take a model see them. */
 record StoredModels(Path root, Path machineRoot) {
@@ -18,10 +18,10 @@ record StoredModels(Path root, Path machineRoot) {
         return new StoredModels(store.root(), store.machineRoot());
     }
 
-    List<StoreCatalog.Item> items() throws IOException {
-        var items = new ArrayList<StoreCatalog.Item>();
+    List<OfflineStoreListing.Item> items() throws IOException {
+        var items = new ArrayList<OfflineStoreListing.Item>();
         if (Files.isDirectory(root)) {
-            StoreCatalog top = catalog(root);
+            OfflineStoreListing top = catalog(root);
             items.addAll(top.items());
             for (Path below : top.storesBelow()) {
                 items.addAll(catalog(below).items());
@@ -31,7 +31,7 @@ record StoredModels(Path root, Path machineRoot) {
     }
 
     /** Also what the nodes of {@code up} and {@code join} hold. */
-    List<StoreCatalog.Item> itemsWithSwarms() throws IOException {
+    List<OfflineStoreListing.Item> itemsWithSwarms() throws IOException {
         var items = new ArrayList<>(items());
         for (Path node : swarmStores()) {
             items.addAll(catalog(node).items());
@@ -56,10 +56,10 @@ record StoredModels(Path root, Path machineRoot) {
 
     /** The file that a name or the first digits of a hash mean; null if there is none. */
     @Nullable Path find(String name) throws IOException {
-        List<StoreCatalog.Item> named =
+        List<OfflineStoreListing.Item> named =
                 items().stream().filter(item -> item.isCalled(name)).toList();
-        List<StoreCatalog.Item> whole =
-                named.stream().filter(StoreCatalog.Item::isWhole).toList();
+        List<OfflineStoreListing.Item> whole =
+                named.stream().filter(OfflineStoreListing.Item::isWhole).toList();
         if (named.isEmpty()) {
             return null;
         }
@@ -78,7 +78,7 @@ record StoredModels(Path root, Path machineRoot) {
         return whole.getFirst().path();
     }
 
-    private static StoreCatalog catalog(Path store) throws IOException {
-        return StoreCatalog.open(store, store.resolve("shards"));
+    private static OfflineStoreListing catalog(Path store) throws IOException {
+        return OfflineStoreListing.open(store, store.resolve("shards"));
     }
 }

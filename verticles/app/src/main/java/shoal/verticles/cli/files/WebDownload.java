@@ -22,7 +22,7 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.EarlyHeaderCheck;
 import shoal.verticles.progress.Progress;
-import shoal.verticles.store.FileWriter;
+import shoal.verticles.store.StoreFileMover;
 import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.GgufListing;
 import shoal.verticles.store.PartialHttpDownload;
@@ -31,8 +31,8 @@ import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /**
  * Downloads a file from a plain web server, given only its address. It uses one stream, hashes it as it arrives, and
@@ -79,15 +79,15 @@ final class WebDownload {
     }
 
     /** Blocks until the file is in the folder. @throws IOException with one line; what has come is kept for the next time */
-    Done run(WebClient client) throws IOException {
+    Done run(HttpDownloadClient client) throws IOException {
         return run(client, Thread::sleep);
     }
 
-    Done run(WebClient client, RetryPolicy.Sleeper sleeper) throws IOException {
+    Done run(HttpDownloadClient client, RetryPolicy.Sleeper sleeper) throws IOException {
         return run(client, sleeper, this::note);
     }
 
-    Done run(WebClient client, RetryPolicy.Sleeper sleeper, RetryPolicy.Listener waiting) throws IOException {
+    Done run(HttpDownloadClient client, RetryPolicy.Sleeper sleeper, RetryPolicy.Listener waiting) throws IOException {
         String name = DownloadFileName.of(address);
         try (PartialHttpDownload part = PartialHttpDownload.take(store, address, folder.resolve(name))) {
             if (namesModel()) {
@@ -97,7 +97,7 @@ final class WebDownload {
         }
     }
 
-    private Done run(WebClient client, RetryPolicy retries, PartialHttpDownload part) throws IOException {
+    private Done run(HttpDownloadClient client, RetryPolicy retries, PartialHttpDownload part) throws IOException {
         var target = new PartTarget(part);
         long received;
         try {
@@ -149,14 +149,14 @@ final class WebDownload {
                             : "Check the address.")
                     + (mayHaveExpired ? " If the link has expired, a new one resumes the download." : "");
         }
-        return " cannot be fetched: " + WebClient.reason(failure)
-                + (WebClient.isUntrusted(failure)
+        return " cannot be fetched: " + HttpDownloadClient.reason(failure)
+                + (HttpDownloadClient.isUntrusted(failure)
                         ? "."
                         : ". What is here is kept; start it again when that has changed.");
     }
 
     /** Refuses a page in place of any other file, and any text in place of a model. */
-    private void requireFile(WebResponse response, String name) throws IOException {
+    private void requireFile(HttpDownloadResponse response, String name) throws IOException {
         String text = response.leadingText();
         boolean isPage = response.isPage() && !name.matches("(?i).*\\.(x?html?|xml|svg|md|txt|jinja)");
         if (!isPage && (text.isEmpty() || !name.matches("(?i).*\\.(gguf|safetensors)"))) {
@@ -202,7 +202,7 @@ final class WebDownload {
         }
 
         @Override
-        public void inspect(WebResponse response) throws IOException {
+        public void inspect(HttpDownloadResponse response) throws IOException {
             PartialHttpDownload.Left left = part.left();
             if (response.status() == 206 && left != null) {
                 name = Metainfo.checkName(left.name());
@@ -225,7 +225,7 @@ final class WebDownload {
             }
         }
 
-        private String nameOf(WebResponse response) {
+        private String nameOf(HttpDownloadResponse response) {
             String offered = DownloadFileName.ofDisposition(response.header("Content-Disposition"));
             return offered.isEmpty() || namesModel() ? DownloadFileName.of(address) : offered;
         }
@@ -244,7 +244,7 @@ final class WebDownload {
             if (sizeIsStated) {
                 requireAllowed(whole);
                 try {
-                    FileWriter.requireSpace(store, whole - offset, name);
+                    StoreFileMover.requireSpace(store, whole - offset, name);
                 } catch (IOException full) {
                     throw new PermanentFailureException(String.valueOf(full.getMessage()));
                 }

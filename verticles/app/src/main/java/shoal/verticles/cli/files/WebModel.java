@@ -16,9 +16,9 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.web.FileRepair;
-import shoal.verticles.web.RemoteFile;
+import shoal.verticles.web.HttpRangeReader;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** Turns a web address into a file. Each address has a folder below the store, and is downloaded once. */
 final class WebModel {
@@ -53,7 +53,7 @@ final class WebModel {
         }
         return new WebDownload(environment, address, folder, folder.resolve(".shoal"), 0, progress)
                 .run(
-                        new WebClient(environment.variables(), new HubToken(environment.variables())),
+                        new HttpDownloadClient(environment.variables(), new HubToken(environment.variables())),
                         Thread::sleep,
                         waiting)
                 .path();
@@ -68,8 +68,8 @@ final class WebModel {
                 || !Files.exists(noteOf(folder))) {
             return false;
         }
-        var client = new WebClient(environment.variables(), new HubToken(environment.variables()));
-        repair.from(new RemoteFile(client, WebAddress.parse(Files.readString(noteOf(folder)))), TIMEOUT);
+        var client = new HttpDownloadClient(environment.variables(), new HubToken(environment.variables()));
+        repair.from(new HttpRangeReader(client, WebAddress.parse(Files.readString(noteOf(folder)))), TIMEOUT);
         return true;
     }
 

@@ -14,7 +14,7 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelResolver;
-import shoal.verticles.hub.ModelfileText;
+import shoal.verticles.hub.ModelfileCodec;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Makes a model from Ollama's Modelfile. Unlike Ollama's own command it uploads nothing: a file after FROM is pulled from where it lies. */
@@ -59,7 +59,7 @@ public final class CreateCommand extends ModelsCommand {
                     file + " does not exist. Write one that begins with FROM MODEL, or name yours with -f FILE.");
         }
         try {
-            body = ModelfileText.read(TextFile.read(file), text -> ModelApiClient.note(environment, text));
+            body = ModelfileCodec.read(TextFile.read(file), text -> ModelApiClient.note(environment, text));
         } catch (MalformedException wrong) {
             throw new MalformedException(file + ": " + wrong.getMessage(), wrong);
         }

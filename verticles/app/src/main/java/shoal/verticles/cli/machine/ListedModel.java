@@ -15,7 +15,7 @@ import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
-import shoal.verticles.store.StoreCatalog;
+import shoal.verticles.store.OfflineStoreListing;
 
 /** A model of {@code shoal list}, for a command that opens the file itself, such as {@code plan}, {@code inspect} or {@code generate}. */
 public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles files) {
@@ -35,8 +35,8 @@ public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles fil
     /** The file, or the first of its parts, if all of it is on this machine. */
     public Optional<Path> wholeFile() throws IOException {
         Path node = LocalSwarmRecords.files(machine.path());
-        List<StoreCatalog.Item> items = Files.isDirectory(node)
-                ? StoreCatalog.open(node, node.resolve("shards")).items()
+        List<OfflineStoreListing.Item> items = Files.isDirectory(node)
+                ? OfflineStoreListing.open(node, node.resolve("shards")).items()
                 : List.of();
         // The store knows a set only by its parts, which are linked under the joined file's name.
         String firstPart = files.weights().name().replaceFirst("\\.gguf$", "") + "-00001-of-";
@@ -44,7 +44,7 @@ public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles fil
                 .filter(item -> item.isWhole() && Files.exists(item.path()))
                 .filter(item -> item.metainfo().piecesRoot().equals(files.root())
                         || item.metainfo().name().startsWith(firstPart))
-                .map(StoreCatalog.Item::path)
+                .map(OfflineStoreListing.Item::path)
                 .findFirst();
     }
 

@@ -43,7 +43,7 @@ import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.ModelfileText;
+import shoal.verticles.hub.ModelfileCodec;
 import shoal.verticles.launcher.TemplateFile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -286,7 +286,7 @@ public final class ChatCommand implements Callable<Integer> {
                     .put("system", preset.system())
                     .put("template", format.template().source())
                     .put("parameters", "num_ctx " + mostPositions.getAsInt())
-                    .put("modelfile", ModelfileText.write(named.model(), preset));
+                    .put("modelfile", ModelfileCodec.write(named.model(), preset));
             shown.putObject("details").put("family", family);
             shown.putObject("model_info").put(family + ".context_length", mostPositions.getAsInt());
             ArrayNode capabilities = shown.putArray("capabilities").add("completion");

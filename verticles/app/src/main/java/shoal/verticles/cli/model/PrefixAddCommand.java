@@ -22,7 +22,7 @@ import shoal.bridge.prefix.PrefixFile;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.prefix.PageHashes;
@@ -38,7 +38,7 @@ import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Links;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.prefix.PrefixStore;
-import shoal.verticles.store.FileWriter;
+import shoal.verticles.store.StoreFileMover;
 
 /** Imports a prefix file from another machine, after checking it against the model. */
 @Command(name = "add", description = "Check a published prefix, and keep it.", mixinStandardHelpOptions = true)
@@ -150,7 +150,7 @@ final class PrefixAddCommand implements Callable<Integer> {
         if (file.toRealPath().startsWith(passing.toRealPath())) {
             return file;
         }
-        FileWriter.requireSpace(passing, Files.size(file), source);
+        StoreFileMover.requireSpace(passing, Files.size(file), source);
         return Files.copy(file, passing.resolve("copy"));
     }
 
@@ -176,7 +176,7 @@ final class PrefixAddCommand implements Callable<Integer> {
                     prefix + " is of the model file " + its.model().toShortHex() + ", and " + model + " is "
                             + own.model().toShortHex() + ". Use the same file, or make the prefix here.");
         }
-        if (CorrectedOrder.isMarked(its.order()) != CorrectedOrder.isMarked(own.order())) {
+        if (CorrectedModelMark.isMarked(its.order()) != CorrectedModelMark.isMarked(own.order())) {
             throw new IOException(
                     prefix + " was computed by Shoal 0.5 or older, which computes this model otherwise than"
                             + " its publisher. Make the prefix again.");

@@ -439,7 +439,7 @@ final class MachineOptions {
             ConsoleLog.setLevel(environment, "warn");
 
             for (String noisy :
-                    List.of("shoal.verticles.quic.Relays", "shoal.verticles.coordinator.PlacementDriver")) {
+                    List.of("shoal.verticles.quic.RelayRegistrations", "shoal.verticles.coordinator.PlacementDriver")) {
                 ConsoleLog.setLevel(environment, noisy, "error");
             }
         }

@@ -29,7 +29,7 @@ import shoal.codec.audit.SignedClaim;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.wire.CorrectedOrder;
+import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.cli.files.Models;
@@ -139,7 +139,7 @@ final class ProofModel implements AutoCloseable {
                         ? Stream.empty()
                         : Stream.of(signed.claim().setup().order()))
                 .toList();
-        boolean isCorrected = signedOrders.isEmpty() || signedOrders.stream().anyMatch(CorrectedOrder::isMarked);
+        boolean isCorrected = signedOrders.isEmpty() || signedOrders.stream().anyMatch(CorrectedModelMark::isMarked);
         var setups = new ArrayList<StageSetup>();
         for (Receipt.Share share : shares) {
             SignedClaim own = share.claim();
@@ -159,7 +159,7 @@ final class ProofModel implements AutoCloseable {
                                     root,
                                     root,
                                     share.layers(),
-                                    CorrectedOrder.marked(SumOrder.NAME, isCorrected),
+                                    CorrectedModelMark.marked(SumOrder.NAME, isCorrected),
                                     (hasInt8 ? CacheFormat.INT8 : CacheFormat.F16).label(),
                                     Integer.MAX_VALUE,
                                     input,

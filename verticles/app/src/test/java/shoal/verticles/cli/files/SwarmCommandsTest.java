@@ -52,7 +52,7 @@ import shoal.verticles.fileserver.FileServerVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.pieceserver.PieceServerVerticle;
 import shoal.verticles.push.PushVerticle;
-import shoal.verticles.store.ShardStore;
+import shoal.verticles.store.ModelFileStore;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -686,8 +686,8 @@ class SwarmCommandsTest {
         Path joined =
                 Files.createDirectories(directory.resolve("join/node/shards")).resolve("layers.gguf");
         Files.copy(file, joined);
-        try (ShardStore store =
-                ShardStore.open(directory.resolve("join/node"), joined.resolveSibling("."), BlockHasher.plain())) {
+        try (ModelFileStore store =
+                ModelFileStore.open(directory.resolve("join/node"), joined.resolveSibling("."), BlockHasher.plain())) {
             store.scan(store.shardsDirectory(), (path, failure) -> fail(path + ": " + failure));
         }
         out.reset();

@@ -24,10 +24,10 @@ import shoal.codec.metainfo.Pieces;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.web.BearerTokens;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 class WebDownloadTest {
-    private static final WebClient CLIENT = new WebClient(Map.of(), BearerTokens.NONE);
+    private static final HttpDownloadClient CLIENT = new HttpDownloadClient(Map.of(), BearerTokens.NONE);
 
     @Test
     void refusesAFileForWhichThereIsNoRoom(@TempDir Path directory) throws IOException {

@@ -37,7 +37,7 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.web.WebClient;
+import shoal.verticles.web.HttpDownloadClient;
 
 /** {@code fetch} against the habits of real web servers, by URL and as web seeds. */
 @Timeout(120)
@@ -226,7 +226,7 @@ class WebServersTest {
                         directory.resolve(".shoal"),
                         0,
                         new ProgressDisplay(Environment.ofProcess(), false))
-                .run(new WebClient(environment, new HubToken(environment)), _ -> {});
+                .run(new HttpDownloadClient(environment, new HubToken(environment)), _ -> {});
         assertArrayEquals(bytes, Files.readAllBytes(done.path()));
         assertEquals(TorrentCommand.hash(Environment.ofProcess(), done.path()), done.metainfo());
         return done;

@@ -40,10 +40,10 @@ import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.ExpertPredictorMessage;
+import shoal.verticles.bus.ExpertPredictorQuery;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
-import shoal.verticles.coordinator.nodes.StageStreams;
+import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.disk.AtomicFile;
 
@@ -76,7 +76,7 @@ public final class ExpertPrediction {
     /** Null until the gatekeeper is first used. */
     private @Nullable Path file;
 
-    public ExpertPrediction(Vertx vertx, Profile profile, CoordinatorDriver driver, StageStreams stages) {
+    public ExpertPrediction(Vertx vertx, Profile profile, CoordinatorDriver driver, CoordinatorStageStreams stages) {
         this.driver = driver;
         paging = new PagingStages(driver, stages);
         worker = vertx.createSharedWorkerExecutor("gatekeeper", 1);
@@ -100,7 +100,7 @@ public final class ExpertPrediction {
                         "no stage of " + model.name() + " pages experts, so a gatekeeper has nothing to do."
                                 + " It needs a mixture, and nodes with compute.expertBytes.");
             }
-            return onWorker(() -> new ExpertPredictorMessage.ExpertPredictorReport(clusters == null ? describe() : train(clusters)));
+            return onWorker(() -> new ExpertPredictorQuery.ExpertPredictorReport(clusters == null ? describe() : train(clusters)));
         });
     }
 
@@ -112,7 +112,7 @@ public final class ExpertPrediction {
         paging.hear(report);
     }
 
-    private Future<ExpertPredictorMessage.ExpertPredictorReport> announce(String text) {
+    private Future<ExpertPredictorQuery.ExpertPredictorReport> announce(String text) {
         Future<Reading> reading = paging.isEmpty()
                 ? Future.succeededFuture(new Reading(new PromptWords(""), List.of(), List.of()))
                 : read(() -> text);
@@ -123,7 +123,7 @@ public final class ExpertPrediction {
                     "clusters",
                     read.choices().stream().map(ExpertPrediction::describe).toList());
             told.put("experts", read.experts().size());
-            return new ExpertPredictorMessage.ExpertPredictorReport(told);
+            return new ExpertPredictorQuery.ExpertPredictorReport(told);
         });
     }
 

@@ -19,7 +19,7 @@ import shoal.codec.serving.Engine;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.verticles.coordinator.nodes.StageStreams;
+import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 
 /** The stages of the pipeline in use that page their experts, as they report it. One event loop. */
@@ -30,14 +30,14 @@ public final class PagingStages {
     private record Awaited(Set<Integer> stages, List<ExpertUse> uses, Consumer<List<ExpertUse>> told) {}
 
     private final CoordinatorDriver driver;
-    private final StageStreams streams;
+    private final CoordinatorStageStreams streams;
     private final Map<Integer, ExpertCounts> counts = new TreeMap<>();
     private final SequencedMap<Long, Awaited> awaited = new LinkedHashMap<>();
 
     /** Stages report anew when they join, so only those of this one's epoch count. */
     private Frame.@Nullable ExpertReport last;
 
-    PagingStages(CoordinatorDriver driver, StageStreams streams) {
+    PagingStages(CoordinatorDriver driver, CoordinatorStageStreams streams) {
         this.driver = driver;
         this.streams = streams;
     }

@@ -14,7 +14,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.internal.serving.KvTransport;
-import shoal.codec.internal.wire.Extension;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.wire.ErrorCode;
@@ -85,7 +85,7 @@ public final class QuicKvTransport {
 
         @Override
         public boolean isRecent(NodeId node) {
-            return connected.get(node) instanceof PeerConnection peer && peer.has(Extension.KV);
+            return connected.get(node) instanceof PeerConnection peer && peer.has(ProtocolExtension.KV);
         }
 
         @Override

@@ -24,7 +24,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.model.DraftThread;
-import shoal.verticles.coordinator.nodes.StageStreams;
+import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.prefixes.QuicKvTransport;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.environment.LogSettings;
@@ -37,7 +37,7 @@ public final class EngineDriver {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     private final CoordinatorDriver driver;
-    private final StageStreams stages;
+    private final CoordinatorStageStreams stages;
     private final Audits audits;
     private final QuicKvTransport prefixes;
     private final ExpertPrediction prediction;
@@ -53,7 +53,7 @@ public final class EngineDriver {
 
     public EngineDriver(
             CoordinatorDriver driver,
-            StageStreams stages,
+            CoordinatorStageStreams stages,
             Audits audits,
             QuicKvTransport prefixes,
             ExpertPrediction prediction,

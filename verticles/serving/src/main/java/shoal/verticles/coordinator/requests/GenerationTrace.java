@@ -14,7 +14,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TraceContext;
-import shoal.verticles.coordinator.nodes.StageStreams;
+import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.trace.Span;
 import shoal.verticles.trace.Tracer;
@@ -26,7 +26,7 @@ import shoal.verticles.trace.Tracer;
 final class GenerationTrace {
     private final Span whole;
     private final CoordinatorDriver driver;
-    private final StageStreams stages;
+    private final CoordinatorStageStreams stages;
     private Span phase;
     private @Nullable Span failover;
     private long session;
@@ -48,7 +48,7 @@ final class GenerationTrace {
         static final Origin PLAIN = new Origin(null, false, null);
     }
 
-    private GenerationTrace(Span whole, CoordinatorDriver driver, StageStreams stages) {
+    private GenerationTrace(Span whole, CoordinatorDriver driver, CoordinatorStageStreams stages) {
         this.whole = whole;
         this.driver = driver;
         this.stages = stages;
@@ -57,7 +57,7 @@ final class GenerationTrace {
 
     /** Returns null unless the generation is sampled. */
     static @Nullable GenerationTrace begin(
-            Tracer tracer, Origin origin, CoordinatorDriver driver, Request request, StageStreams stages) {
+            Tracer tracer, Origin origin, CoordinatorDriver driver, Request request, CoordinatorStageStreams stages) {
         String model = driver.knownModel().name();
         String operation = origin.isChat() ? "chat" : "text_completion";
         Span whole = tracer.begin(

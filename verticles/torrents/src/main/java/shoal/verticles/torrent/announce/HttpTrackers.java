@@ -17,8 +17,8 @@ import shoal.codec.base.PeerAddress;
 import shoal.codec.tracker.AnnounceReply;
 import shoal.codec.tracker.AnnounceRequest;
 import shoal.verticles.torrent.spi.Hearsay;
-import shoal.verticles.web.WebClient;
-import shoal.verticles.web.WebResponse;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 
 /** Announces by HTTP and HTTPS. Each request blocks a virtual thread, so dead trackers take no worker from hashing. */
 final class HttpTrackers implements TrackerTransport {
@@ -28,13 +28,13 @@ final class HttpTrackers implements TrackerTransport {
     private static final int REQUESTS_PER_TRACKER = 4;
 
     private final Context context;
-    private final WebClient web;
+    private final HttpDownloadClient web;
     private final Map<String, Semaphore> turns = new ConcurrentHashMap<>();
     private final Set<Thread> running = new HashSet<>();
 
     HttpTrackers(Context context, Map<String, String> variables) {
         this.context = context;
-        web = WebClient.anonymous(variables, Hearsay::requireTracker);
+        web = HttpDownloadClient.anonymous(variables, Hearsay::requireTracker);
     }
 
     @Override
@@ -44,7 +44,7 @@ final class HttpTrackers implements TrackerTransport {
             try {
                 reply.complete(inTurn(request.toUrl(tracker)));
             } catch (IOException failure) {
-                reply.completeExceptionally(new IOException(WebClient.reason(failure)));
+                reply.completeExceptionally(new IOException(HttpDownloadClient.reason(failure)));
             } catch (InterruptedException | RuntimeException failure) {
                 reply.completeExceptionally(failure);
             }
@@ -63,7 +63,7 @@ final class HttpTrackers implements TrackerTransport {
     private AnnounceReply inTurn(URI url) throws IOException, InterruptedException {
         Semaphore turn = turns.computeIfAbsent(url.getRawAuthority(), _ -> new Semaphore(REQUESTS_PER_TRACKER, true));
         turn.acquire();
-        try (WebResponse response = web.get(url, Map.of(), SILENCE)) {
+        try (HttpDownloadResponse response = web.get(url, Map.of(), SILENCE)) {
             byte[] body = response.body().readNBytes(MAX_BODY_BYTES + 1);
             if (body.length > MAX_BODY_BYTES) {
                 throw new MalformedException("the answer has more than " + MAX_BODY_BYTES + " bytes");

@@ -1,0 +1,13 @@
+package shoal.codec.internal.wire;
+
+import java.util.Locale;
+
+/** The features that came after the released {@link shoal.codec.wire.Feature}s. A hello announces all of them, in the same list. */
+public enum ProtocolExtension {
+    /** The sender takes the messages about KV caches from number 64 on. */
+    KV;
+
+    public String text() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,31 @@
+package shoal.verticles.quic;
+
+import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.handler.codec.quic.QuicStreamChannel;
+import java.lang.reflect.Method;
+import java.util.concurrent.TimeUnit;
+
+/** Netty drops a stream from its connection's table when the peer's FIN comes. After a reset none comes, so this drops it. */
+final class ResetStreamCleanup {
+    /** Until the peer has heard of the reset, Netty would take what it sends for a new stream. */
+    private static final long LINGER_SECONDS = 10;
+
+    private ResetStreamCleanup() {}
+
+    static void forget(QuicStreamChannel stream) {
+        QuicChannel connection = stream.parent();
+        long id = stream.streamId();
+        if (connection.isActive() && !connection.eventLoop().isShuttingDown()) {
+            connection
+                    .eventLoop()
+                    .schedule(
+                            () -> {
+                                Method drop = connection.getClass().getDeclaredMethod("streamClosed", long.class);
+                                drop.setAccessible(true);
+                                return drop.invoke(connection, id);
+                            },
+                            LINGER_SECONDS,
+                            TimeUnit.SECONDS);
+        }
+    }
+}

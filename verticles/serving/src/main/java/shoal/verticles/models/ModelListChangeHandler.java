@@ -1,0 +1,229 @@
+package shoal.verticles.models;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.ModelName;
+import shoal.codec.command.CommandException;
+import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.models.ModelList;
+import shoal.codec.models.Pulls;
+import shoal.codec.models.Survey;
+import shoal.codec.models.SwarmModel;
+import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.ModelPreset;
+import shoal.verticles.bus.ModelChangeRequest;
+import shoal.verticles.membership.ModelListRecord;
+import shoal.verticles.progress.Progress;
+
+/**
+ * Carries out clients' requests to pull, copy and remove models. Each begins and ends with a survey, so it sees what others changed,
+ * and they see its result. It blocks.
+ */
+record ModelListChangeHandler(ModelsContext host, DiskReportCollector disks, PullDriver pulls, DiskReconcilerDriver keeper, LayerPrefetcher deliveries) {
+    private static final long FOLLOW_NANOS = 200_000_000;
+
+    void carryOut(ModelChangeRequest order) throws IOException {
+        if (!host.book().right().includes(ModelList.TO_CHANGE)) {
+            throw new CommandException(
+                    ErrorCode.NOT_ALLOWED,
+                    "this machine was invited only to ask. Change the swarm's models on a member that computes.");
+        }
+        Survey survey = disks.survey();
+        switch (order) {
+            case ModelChangeRequest.Pull pull -> pull(pull, survey);
+            case ModelChangeRequest.Delete delete -> delete(delete, survey);
+            case ModelChangeRequest.Copy copy -> copy(copy);
+        }
+        disks.survey();
+    }
+
+    private void pull(ModelChangeRequest.Pull order, Survey before) throws IOException {
+        PullTarget name = PullTarget.of(order.name(), order.isLocal());
+        // A file of this machine may have changed since it was added, and an address's query is no part of its name.
+        SwarmModel listed = PullTarget.meansFile(name.typed())
+                        || !name.shown().equals(name.typed()) && name.typed().contains("?")
+                ? null
+                : find(name.shown()).orElse(null);
+        ModelEntry entry =
+                listed == null ? null : host.list().find(listed.name()).orElse(null);
+        if (listed != null
+                && standing(listed.name(), before)
+                        .map(now -> now.state() == Survey.State.READY)
+                        .orElse(true)
+                && (entry == null
+                        || !new ModelUpdateCheck(host.withHubToken(order.hubToken()), line -> tell(order, line))
+                                .isOutdated(entry))) {
+            if (entry != null) {
+                confirm(entry, before, order);
+            }
+            deliver(listed.name(), before, order);
+            return;
+        }
+        follow(name, entry, before, order);
+    }
+
+    /** A new stamp makes a model of {@code up} stay, and wins over a removal on a machine that is out of reach. */
+    private void confirm(ModelEntry entry, Survey survey, ModelChangeRequest.Pull order) throws IOException {
+        if (entry.isCopy()) {
+            tell(order, entry.name() + " is the swarm's copy of " + entry.source());
+        }
+        boolean isApart = !survey.machines().stream().allMatch(Survey.Seen::isOn);
+        if ((entry.state() == ModelEntry.State.NAMED || isApart) && entry.files() != null && !entry.withheld()) {
+            host.book().models().put(entry.pulledAt(host.book().models().stampFor(entry.name())));
+        }
+    }
+
+    /** Begins the pull unless a member runs it, and tells its steps. @param entry of the model that has the name now */
+    private void follow(PullTarget name, @Nullable ModelEntry entry, Survey before, ModelChangeRequest.Pull order) {
+        boolean isComing = standing(name.shown(), before)
+                .filter(now -> now.state() == Survey.State.PULLING)
+                .isPresent();
+        if (!isComing && entry != null && entry.isCopy()) {
+            String trouble = standing(name.shown(), before)
+                    .filter(now -> now.state() == Survey.State.INCOMPLETE)
+                    .map(now -> ", and " + now.reason().replace(" Pull it again.", ""))
+                    .orElse(".");
+            throw new CommandException(
+                    ErrorCode.MALFORMED,
+                    entry.name() + " is a copy of " + entry.source() + trouble + " Pull the original.");
+        }
+        PullHandle own = isComing ? null : pulls.begin(name, host.withHubToken(order.hubToken()));
+        var step = Progress.step(Pulls.BEGINNING);
+        while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
+            LockSupport.parkNanos(FOLLOW_NANOS);
+            boolean isRunning = own != null && !own.end().isDone() && !own.isCancelled();
+            if (own != null) {
+                own.tellWarnings(line -> tell(order, line));
+            }
+            if (own != null && isRunning) {
+                step = pulls.report(own)
+                        .map(now -> new Progress(now.status(), now.completed(), now.total()))
+                        .orElse(step);
+                continue;
+            }
+            if (own != null && !own.end().getNow("").isEmpty()) {
+                throw new CommandException(own.end().join());
+            }
+            Survey survey = disks.survey();
+            Survey.Standing now = standing(name.shown(), survey)
+                    .orElseThrow(() -> new CommandException("the pull of " + name.shown()
+                            + " has ended: the model was removed, or another member could not get it. Pull it again."));
+            switch (now.state()) {
+                case READY -> {
+                    if (weights(before, name).isPresent()
+                            && !weights(before, name).equals(weights(survey, name))) {
+                        tell(order, "this replaces the model that was called " + name.shown());
+                    }
+                    deliver(name.shown(), survey, order);
+                    return;
+                }
+                case PULLING -> step = new Progress(now.reason(), now.completed(), now.total());
+                case INCOMPLETE, FAILED -> {
+                    if (own != null || now.state() == Survey.State.FAILED) {
+                        throw new CommandException(name.shown() + ": " + now.reason());
+                    }
+                    // What seemed to be coming was a check of old files, or a pull whose machine is off now.
+                    follow(name, entry, survey, order);
+                    return;
+                }
+            }
+        }
+    }
+
+    private static Optional<Hash256> weights(Survey survey, PullTarget name) {
+        return survey.list().find(name.shown()).map(ModelEntry::files).map(ModelFiles::root);
+    }
+
+    private static void tell(ModelChangeRequest.Pull order, String line) {
+        boolean _ = order.progress().test(Progress.note(line));
+    }
+
+    private void deliver(String name, Survey survey, ModelChangeRequest.Pull order) {
+        deliveries.deliver(name, survey, step -> {
+            boolean _ = order.progress().test(step); // The layers are sent without a client too.
+        });
+    }
+
+    /** That of its pull while one runs, and else that of its files. */
+    private Optional<Survey.Standing> standing(String name, Survey survey) {
+        Optional<Survey.Standing> ofPull =
+                survey.pullsOf(name).stream().findFirst().map(Survey::standing);
+        return ofPull.filter(now -> now.state() == Survey.State.PULLING)
+                .or(() -> survey.list().find(name).map(ModelEntry::files).map(survey::standing))
+                .or(() -> ofPull);
+    }
+
+    private void delete(ModelChangeRequest.Delete order, Survey survey) throws IOException {
+        ModelListRecord book = host.book().models();
+        if (order.sourcesOnly()) {
+            book.put(described(order.name()).withoutSources());
+        } else {
+            Optional<String> listed = find(order.name()).map(SwarmModel::name);
+            String name = listed.orElse(ModelName.withoutSecrets(order.name()));
+            List<Survey.Running> running = survey.pullsOf(name);
+            if (listed.isEmpty() && running.isEmpty()) {
+                throw unknown(name);
+            }
+            long stamp = running.stream().mapToLong(each -> each.pull().stamp()).reduce(book.stampFor(name), Math::max);
+            book.put(ModelEntry.tombstone(name, stamp, ModelEntry.State.REMOVED));
+        }
+        keeper.tidy();
+    }
+
+    private void copy(ModelChangeRequest.Copy order) throws IOException {
+        // Ollama's command adds the tag.
+        String name = PullTarget.checked(order.name()).replaceFirst(":latest$", "");
+        ModelEntry original = described(order.original());
+
+        ModelListRecord book = host.book().models();
+        try {
+            ModelPreset preset = order.change().apply(original.preset());
+            ModelFiles files =
+                    new AdapterImport(host, name, Objects.requireNonNull(original.files()), order.overlays()).apply();
+            if (!order.overlays().adapter().isEmpty() && !preset.chatTemplate().isEmpty()) {
+                order.overlays()
+                        .notes()
+                        .accept("the copy has a TEMPLATE of its own, which comes before any of the adapter");
+            }
+            book.put(ModelEntry.of(name, book.stampFor(name), original.source(), preset, files));
+        } catch (IllegalArgumentException outOfBounds) {
+            throw new CommandException(ErrorCode.MALFORMED, ModelsContext.reason(outOfBounds));
+        }
+    }
+
+    private ModelEntry described(String name) {
+        SwarmModel model = find(name).orElseThrow(() -> unknown(name));
+        keeper.tidy();
+        ModelEntry found = host.list()
+                .find(model.name())
+                .filter(entry -> entry.files() != null)
+                .orElseThrow(() -> new CommandException(
+                        ErrorCode.NOT_READY,
+                        "the owner's machine has not hashed " + name
+                                + " yet, or runs an earlier Shoal. Try again later, or upgrade it."));
+        if (found.withheld()) {
+            throw new CommandException(
+                    ErrorCode.NOT_ALLOWED,
+                    "a private swarm keeps the system prompt and parameters of " + found.name()
+                            + " on its owner's machine. Do this there.");
+        }
+        return found;
+    }
+
+    private Optional<SwarmModel> find(String name) {
+        return new ModelName(name).among(host.book().models().all());
+    }
+
+    private static CommandException unknown(String name) {
+        return new CommandException(
+                ErrorCode.NOT_FOUND,
+                "model '" + Bounds.abridge(name, 200) + "' not found; shoal list shows the swarm's models");
+    }
+}
