@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.SequencedMap;
 import shoal.codec.gguf.MetadataValue;
 
-/** A checkpoint whose small files have been read: what its GGUF file will hold. */
+/** A Hugging Face checkpoint whose small files have been read: what its GGUF file will hold. */
 sealed interface HfCheckpoint permits DecoderHfCheckpoint, BertHfCheckpoint, Qwen35HfCheckpoint, Gemma4HfCheckpoint {
     static HfCheckpoint read(HfCheckpointFolder folder) throws IOException {
         SentenceTransformersConfig.requireComplete(folder);

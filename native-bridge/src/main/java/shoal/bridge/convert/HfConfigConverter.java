@@ -14,7 +14,7 @@ import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 
 /**
- * A config.json as GGUF metadata. A setting that the architecture would not honour is refused, never dropped.
+ * Converts a config.json to GGUF metadata. A setting that the architecture would not honour is refused, never dropped.
  *
  * @param root the whole file
  * @param text the language model's part of it, with the family's defaults

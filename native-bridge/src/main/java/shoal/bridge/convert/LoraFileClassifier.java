@@ -18,7 +18,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.MetadataValue;
 
-/** Gives each file that a trainer has saved beside an adapter's tensors its fate. */
+/** Classifies each file that a trainer has saved beside a LoRA adapter's tensors. */
 record LoraFileClassifier(HfCheckpointFolder folder, Gguf model, Consumer<String> notes) {
     static final List<String> READ = List.of(
             HfFileSelector.TEMPLATE_JINJA,

@@ -26,7 +26,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.Overlay;
 import shoal.codec.gguf.TensorInfo;
 
-/** Gives each tensor of a trainer's file its fate: it is applied, changes nothing, or is refused by name. A factor's scale goes into its B. */
+/** Maps each tensor of a trainer's LoRA file: it is applied, changes nothing, or is refused by name. A factor's scale goes into its B. */
 final class LoraTensorMapper {
     private static final Pattern NAME = Pattern.compile(
             "(?:layers\\.(?<layer>\\d{1,4})\\.)?(?<module>.+?)\\.(?:lora_(?<embedding>embedding_)?(?<factor>[ABab])(?:\\.default)?(?:\\.weight)?|(?<frozen>base_layer\\.)?(?<whole>weight|bias))");

@@ -32,7 +32,7 @@ import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.progress.Progress;
 
 /**
- * The files of one process. Complete files lie under {@code shards} and partial ones under {@code partial}.
+ * The store of one process's model files, whole and partial. Complete files lie under {@code shards} and partial ones under {@code partial}.
  * {@code known} caches the hashes of files anywhere, so that an unchanged file needs no hashing at the start.
  * {@link PieceVerifier} checks their pieces when they are used.
  *

@@ -14,7 +14,7 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
-/** Runs the draft block of a last stage for all of its sequences. On the computing thread alone. */
+/** Runs a last stage's draft block, the layer for multi-token prediction (MTP), for all of its sequences. On the computing thread alone. */
 final class MtpDrafting {
     private final DraftBlock block;
     private final Map<Long, DraftBlock.Text> texts = new HashMap<>();

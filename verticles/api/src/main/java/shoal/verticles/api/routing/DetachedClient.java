@@ -18,7 +18,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
-/** A requester for a client who may be gone: this machine asks for the streamed answer itself. It gets the stream's events as objects. */
+/** A client who may be gone: this machine asks for the streamed answer in that client's place. It gets the stream's events as objects. */
 public abstract non-sealed class DetachedClient extends WaitingClient {
     private final String route;
     private final Promise<Optional<Throwable>> ended = Promise.promise();
