@@ -985,7 +985,8 @@ class HouseTest {
                 new Rule("only the environment reaches for the process", HouseTest::globalUses),
                 alone(
                         "the inside of a running machine",
-                        name -> name.matches("shoal\\.verticles\\.launcher\\.(Machine\\$Running|LocalCoordinators|CoordinatorConfig|Part)"),
+                        name -> name.matches(
+                                "shoal\\.verticles\\.launcher\\.(Machine\\$Running|LocalCoordinators|CoordinatorConfig|Part)"),
                         "verticles.launcher",
                         "verticles.machine",
                         "bench"),

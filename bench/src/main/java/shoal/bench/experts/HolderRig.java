@@ -78,8 +78,8 @@ final class HolderRig implements AutoCloseable {
     private final Path model;
     private final Path folder;
     private final LocalSwarm swarm;
-    private final StageRegistry host =
-            new StageRegistry(new ProfileReader().set("compute.device=cpu").read().compute());
+    private final StageRegistry host = new StageRegistry(
+            new ProfileReader().set("compute.device=cpu").read().compute());
     private final Stage stage;
     private @Nullable Process process;
     private @Nullable Metainfo metainfo;

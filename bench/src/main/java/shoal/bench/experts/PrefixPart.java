@@ -17,8 +17,8 @@ import shoal.bridge.prefix.SharedStage;
 import shoal.codec.base.Hash256;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixHeader;
-import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.prefix.DiskPrefixSource;
+import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.FileHasher;
 
 /** How soon a kept prefix is ready in a model that was just opened, beside the time that prefilling its tokens takes. */

@@ -137,7 +137,9 @@ public record Claim(
                 (parts & HAS_CHOICE) == 0
                         ? null
                         : new Choice(
-                                in.readInt("first chosen position"), AuditFieldCodec.readState(in), in.readHash("choosing")),
+                                in.readInt("first chosen position"),
+                                AuditFieldCodec.readState(in),
+                                in.readHash("choosing")),
                 in.readHash("output"),
                 in.readHash("logits"),
                 (parts & HAS_HELPERS) == 0 ? List.of() : readHelpers(in));

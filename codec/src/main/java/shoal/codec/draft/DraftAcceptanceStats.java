@@ -47,7 +47,7 @@ final class DraftAcceptanceStats {
 
     /** What is known before a source is asked. @param depth of the token among those that it gives at once */
     AcceptanceRate overall(Draft draft, Source source, int depth) {
-        return draft.own(
-                overall.computeIfAbsent(new Overall(source, depth, draft.manner), _ -> new AcceptanceRate(0.65, MEMORY)));
+        return draft.own(overall.computeIfAbsent(
+                new Overall(source, depth, draft.manner), _ -> new AcceptanceRate(0.65, MEMORY)));
     }
 }

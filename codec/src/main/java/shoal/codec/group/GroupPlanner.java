@@ -43,8 +43,8 @@ public final class GroupPlanner {
         if (answers.hasGroups()) {
             return answers;
         }
-        GroupPlan prompts =
-                new TensorParallelSearch(question, Serves.PROMPTS, FORMS_BELOW).among(oneStageEach(question, candidates));
+        GroupPlan prompts = new TensorParallelSearch(question, Serves.PROMPTS, FORMS_BELOW)
+                .among(oneStageEach(question, candidates));
         return prompts.hasGroups() && promptPart(question, prompts) < FORMS_BELOW ? prompts : answers;
     }
 
@@ -61,7 +61,8 @@ public final class GroupPlanner {
         }
         // Several sequences keep several stages busy at once, and a node that is in two groups holds up both.
         GroupPlan alone = alone(question);
-        GroupPlan apart = new TensorParallelSearch(question, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
+        GroupPlan apart =
+                new TensorParallelSearch(question, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
         int sequences = question.sequences();
         GroupPlan best = apart.cost(sequences) <= alone.cost(sequences) ? apart : alone;
         return shared.cost(sequences) < Math.min(best.cost(sequences), FORMS_BELOW * alone.cost(sequences))
@@ -90,7 +91,8 @@ public final class GroupPlanner {
 
     /** The fastest groups for one sequence, even if they are slower than none. It has none only where no node can help. */
     public static GroupPlan offer(GroupQuestion question) {
-        return new TensorParallelSearch(question, Serves.ALL, Double.POSITIVE_INFINITY).among(TensorParallelSearch.candidates(question));
+        return new TensorParallelSearch(question, Serves.ALL, Double.POSITIVE_INFINITY)
+                .among(TensorParallelSearch.candidates(question));
     }
 
     /** The ways that any group of this pipeline could need. It is empty where no node can help. */
@@ -98,8 +100,8 @@ public final class GroupPlanner {
         var ways = new HashSet<Distances.Way>();
         List<List<NodeId>> candidates = TensorParallelSearch.candidates(question);
         for (int stage = 0; stage < candidates.size(); stage++) {
-            List<NodeId> all =
-                    TensorParallelSearch.with(List.of(question.stages().get(stage).leader()), candidates.get(stage));
+            List<NodeId> all = TensorParallelSearch.with(
+                    List.of(question.stages().get(stage).leader()), candidates.get(stage));
             for (int rank = 1; rank < all.size(); rank++) {
                 NodeId higher = all.get(rank);
                 all.subList(0, rank).forEach(lower -> ways.add(new Distances.Way(lower, higher)));

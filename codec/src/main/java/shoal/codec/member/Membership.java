@@ -27,7 +27,8 @@ public record Membership(long serial, NodeId machine, Right right) {
         return signed.open(
                 Signed.Purpose.MEMBERSHIP,
                 owner,
-                in -> new Membership(in.readLong("serial"), new NodeId(in.readHash("machine")), MemberFieldCodec.readRight(in)));
+                in -> new Membership(
+                        in.readLong("serial"), new NodeId(in.readHash("machine")), MemberFieldCodec.readRight(in)));
     }
 
     /** What a role of the machine shows in its hello: the membership, and the machine's word that the role's key acts for it. */

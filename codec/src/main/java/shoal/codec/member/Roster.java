@@ -207,7 +207,8 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
             long version = in.readVarint("version", 1, Varint.MAX - 1);
             Charter charter = Charter.read(in);
             List<Member> members = MemberFieldCodec.readList(in, "members", MAX_MEMBERS, () -> Member.read(in));
-            List<Long> removed = MemberFieldCodec.readList(in, "removed members", MAX_SERIALS, () -> in.readLong("serial"));
+            List<Long> removed =
+                    MemberFieldCodec.readList(in, "removed members", MAX_SERIALS, () -> in.readLong("serial"));
             return new Roster(version, charter.readLaterFields(in), members, Set.copyOf(removed));
         });
     }

@@ -147,7 +147,11 @@ public record ModelFiles(
                         ModelFieldCodec.text(in),
                         ModelFieldCodec.list(in, () -> ModelFieldCodec.text(in))),
                 ModelFieldCodec.list(
-                        in, () -> new Origin(WebAddress.parse(ModelFieldCodec.text(in)), ModelFieldCodec.number(in), ModelFieldCodec.text(in))),
+                        in,
+                        () -> new Origin(
+                                WebAddress.parse(ModelFieldCodec.text(in)),
+                                ModelFieldCodec.number(in),
+                                ModelFieldCodec.text(in))),
                 ModelFieldCodec.list(
                         in,
                         () -> new Share(

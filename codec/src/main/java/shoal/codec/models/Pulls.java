@@ -178,7 +178,8 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
                 .min(Comparator.comparing(each -> each.pull().status().equals(BEGINNING)))
                 .filter(first -> first.machine().member().id().equals(self))
                 .isPresent();
-        boolean hasRival = contenders.stream().anyMatch(each -> !each.machine().member().id().equals(self));
+        boolean hasRival = contenders.stream()
+                .anyMatch(each -> !each.machine().member().id().equals(self));
         if (!isFirst || run.phase != Phase.RUNNING) {
             run.hasYielded = true;
             end(run, new Input.Ended(run.begin.run, "", run.hasFiles));

@@ -58,7 +58,8 @@ public record Survey(ModelList list, List<Seen> machines) {
         return new Survey(
                 list,
                 machines.stream()
-                        .map(seen -> new Seen(seen.member, seen.isOn, replies.getOrDefault(seen.member.id(), seen.report)))
+                        .map(seen ->
+                                new Seen(seen.member, seen.isOn, replies.getOrDefault(seen.member.id(), seen.report)))
                         .toList());
     }
 

@@ -91,9 +91,9 @@ final class AdmittedSequences {
             Sequence parent = match == null || leader != null ? null : match.parent();
             int shared = (leader == null ? cached : leader.positions()) / KvPagePool.PAGE_POSITIONS;
             int growth = Math.min(GROWTH, next.request.maxTokens() - next.generated());
-            int needed =
-                    Math.clamp(pool.capacity(), KvPagePool.pagesOf(next.size()), KvPagePool.pagesOf(next.size() + growth))
-                            - shared;
+            int needed = Math.clamp(
+                            pool.capacity(), KvPagePool.pagesOf(next.size()), KvPagePool.pagesOf(next.size() + growth))
+                    - shared;
             if (!makeRoom(needed, leastStates(), parent) && !fitsInPlaceOf(parent, shared, needed)) {
                 if (displaceFor(next)) {
                     continue;

@@ -30,7 +30,8 @@ final class ContextCapacity {
 
     private UpkeepInput.@Nullable Offered offered;
 
-    ContextCapacity(ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, LayerLoadController layers) {
+    ContextCapacity(
+            ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, LayerLoadController layers) {
         this.turn = turn;
         this.registry = registry;
         this.routes = routes;

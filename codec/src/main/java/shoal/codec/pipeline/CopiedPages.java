@@ -22,7 +22,8 @@ public record CopiedPages(Map<Long, Integer> positions, long nanosPerPosition) {
      */
     int worthTaking(long session, PipelineCostModel cost) {
         int held = positions.getOrDefault(session, 0) / KvPagePool.PAGE_POSITIONS * KvPagePool.PAGE_POSITIONS;
-        boolean slower = cost.isKnown() && !KvTransferPlanner.copyingPays(nanosPerPosition, 1000 * cost.perTokenMicros());
+        boolean slower =
+                cost.isKnown() && !KvTransferPlanner.copyingPays(nanosPerPosition, 1000 * cost.perTokenMicros());
         return slower ? 0 : held;
     }
 }

@@ -188,7 +188,8 @@ final class LayerLoadController {
             if (!spares.isEmpty()
                     && node.pinned() == null
                     && !needed.contains(node.id())
-                    && !(spares.stream().anyMatch(inventory()::holds) && measured.add(registry.kinds.apply(node.id())))) {
+                    && !(spares.stream().anyMatch(inventory()::holds)
+                            && measured.add(registry.kinds.apply(node.id())))) {
                 spares.forEach(this::unload);
             }
         }
@@ -226,7 +227,9 @@ final class LayerLoadController {
     void unloadUnwanted() {
         untidy = false;
         for (NodeId node : registry.ids()) {
-            registry.holdings(node).stream().filter(holding -> !isWanted(holding)).forEach(this::unload);
+            registry.holdings(node).stream()
+                    .filter(holding -> !isWanted(holding))
+                    .forEach(this::unload);
         }
     }
 

@@ -26,7 +26,12 @@ final class PipelineCanaryPhase {
     private final PipelineSetupOutcomes outcomes;
     private Epoch nextEpoch = Epoch.FIRST;
 
-    PipelineCanaryPhase(ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, PlacementFailures failures, PipelineSetupOutcomes outcomes) {
+    PipelineCanaryPhase(
+            ReconcileContext turn,
+            NodeRegistry registry,
+            PipelineRouteState routes,
+            PlacementFailures failures,
+            PipelineSetupOutcomes outcomes) {
         this.turn = turn;
         this.registry = registry;
         this.routes = routes;

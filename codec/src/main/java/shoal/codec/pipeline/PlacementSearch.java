@@ -85,7 +85,8 @@ final class PlacementSearch {
         this(nanos, held, bytes, memory, links, new LocalityGroups(links));
     }
 
-    private PlacementSearch(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links, LocalityGroups sites) {
+    private PlacementSearch(
+            long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links, LocalityGroups sites) {
         nodes = memory.length;
         parts = bytes.length;
         this.nanos = sums(nanos);

@@ -62,7 +62,8 @@ final class PrefillChunkSizer {
     private int affordable() {
         return tokenMicros == 0
                 ? MicroBatchBuilder.MOST_CHUNK
-                : Math.clamp((long) (allowedMicros() / tokenMicros) / GRAIN * GRAIN, GRAIN, MicroBatchBuilder.MOST_CHUNK);
+                : Math.clamp(
+                        (long) (allowedMicros() / tokenMicros) / GRAIN * GRAIN, GRAIN, MicroBatchBuilder.MOST_CHUNK);
     }
 
     private double allowedMicros() {
@@ -97,7 +98,8 @@ final class PrefillChunkSizer {
             return Math.ceilDiv(answers, 2);
         }
         double affordable = STEP_SHARE * stepMicros * addedTokens / Math.max(1, addedMicros);
-        credit += Math.clamp(affordable, 1.0 / MOST_STEPS_A_TOKEN, Math.min(2 * lastTokens, MicroBatchBuilder.MOST_CHUNK));
+        credit += Math.clamp(
+                affordable, 1.0 / MOST_STEPS_A_TOKEN, Math.min(2 * lastTokens, MicroBatchBuilder.MOST_CHUNK));
         int tokens = (int) credit;
         if (tokens > 0) {
             credit = 0;
@@ -121,7 +123,8 @@ final class PrefillChunkSizer {
                 * (speed.stepMicros() + speed.linkMicros())
                 / Math.max(speed.tokenMicros(), crowdTokenMicros);
         // Deep answers may use up the budget by themselves, and prompts keep their share then too.
-        return Math.clamp(Math.max((long) budget - answers, (long) CROWD_FILL * answers), 1, MicroBatchBuilder.MOST_CHUNK);
+        return Math.clamp(
+                Math.max((long) budget - answers, (long) CROWD_FILL * answers), 1, MicroBatchBuilder.MOST_CHUNK);
     }
 
     /** @param tokens of the whole micro-batch */

@@ -31,7 +31,8 @@ final class PrefillChunker {
      * @return the tokens of each chunk, in whole pages except the last
      */
     static int[] cut(int tokens, List<LinearCostModel> stages, int least, int most) {
-        double[] fixed = stages.stream().mapToDouble(LinearCostModel::fixedMicros).toArray();
+        double[] fixed =
+                stages.stream().mapToDouble(LinearCostModel::fixedMicros).toArray();
         double[] perToken =
                 stages.stream().mapToDouble(LinearCostModel::perTokenMicros).toArray();
         int fewest = Math.ceilDiv(tokens, most);

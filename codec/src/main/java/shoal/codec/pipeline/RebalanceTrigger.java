@@ -41,7 +41,8 @@ final class RebalanceTrigger {
     private long sampleNanos;
 
     /** @param placedFor as {@link Upkeep.Settings#placedFor} */
-    RebalanceTrigger(ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, @Nullable Integer placedFor) {
+    RebalanceTrigger(
+            ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, @Nullable Integer placedFor) {
         this.turn = turn;
         this.registry = registry;
         this.routes = routes;

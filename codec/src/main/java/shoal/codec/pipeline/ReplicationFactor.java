@@ -49,7 +49,9 @@ final class ReplicationFactor {
     void observe(ReconcileContext turn, int nodes, boolean areSparesLoading) {
         int wanted = Math.min(
                 nodes,
-                Math.max(turn.answers(), copies <= FOR_LONG_PROMPTS && turn.prefillsLongPrompt() ? FOR_LONG_PROMPTS : 0));
+                Math.max(
+                        turn.answers(),
+                        copies <= FOR_LONG_PROMPTS && turn.prefillsLongPrompt() ? FOR_LONG_PROMPTS : 0));
         resumeNanos = turn.nowNanos() >= resumeNanos ? NEVER : resumeNanos;
         if (turn.nowNanos() >= growNanos) {
             growNanos = NEVER;

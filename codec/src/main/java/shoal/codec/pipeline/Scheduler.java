@@ -574,7 +574,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     /** How long the slowest stage takes for so many tokens of a prompt; zero until that is measured. */
     public Duration promptTime(int tokens) {
-        double micros = cost.isKnown() ? cost.micros(MicroBatchBuilder.MOST_CHUNK) / MicroBatchBuilder.MOST_CHUNK * tokens : 0;
+        double micros =
+                cost.isKnown() ? cost.micros(MicroBatchBuilder.MOST_CHUNK) / MicroBatchBuilder.MOST_CHUNK * tokens : 0;
         return Duration.ofNanos((long) (1000 * Math.max(0, micros)));
     }
 
@@ -1123,8 +1124,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         news.add(new Effect.Emit(
                 sequence.id(), sampled.token(), sampled.logProbability(), sampled.top(), sampled.state()));
         // A context that memory limits can grow again with other stages. One that is shorter than the pages cannot.
-        boolean isAtEnd =
-                sequence.size() >= traits.contextLength() && traits.contextLength() <= room() - KvPagePool.PAGE_POSITIONS;
+        boolean isAtEnd = sequence.size() >= traits.contextLength()
+                && traits.contextLength() <= room() - KvPagePool.PAGE_POSITIONS;
         if (sequence.generated() == sequence.request.maxTokens() || isAtEnd) {
             finish(sequence, Frame.StopReason.LENGTH);
         }

@@ -73,7 +73,10 @@ final class SchedulerLoadView implements SchedulerLoad {
         Sequence wanted = sequenceOf.apply(request);
         int cached = admitted.cachedFor(wanted);
         return new Reuse(
-                cached, InFlightPrefix.of(wanted, cached, admitted) instanceof InFlightPrefix leader ? leader.positions() : cached);
+                cached,
+                InFlightPrefix.of(wanted, cached, admitted) instanceof InFlightPrefix leader
+                        ? leader.positions()
+                        : cached);
     }
 
     @Override

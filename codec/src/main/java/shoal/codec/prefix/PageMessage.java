@@ -66,7 +66,8 @@ public sealed interface PageMessage {
             case Take take -> out.putByte(FIRST_NUMBER + 2).putLong(take.ticket());
             case Bytes bytes ->
                 out.putByte(FIRST_NUMBER + 3).putBytes(bytes.next().duplicate());
-            case Done done -> PrefixFieldCodec.putList(out.putByte(FIRST_NUMBER + 4), done.bytesPerSecond(), out::putVarint);
+            case Done done ->
+                PrefixFieldCodec.putList(out.putByte(FIRST_NUMBER + 4), done.bytesPerSecond(), out::putVarint);
         }
         return new Frame.Prefix(out.asBuffer());
     }
@@ -92,15 +93,20 @@ public sealed interface PageMessage {
                         in.readLong("ticket"),
                         new NodeId(in.readHash("taker")));
             case 1 ->
-                new Append(PrefixFieldCodec.readPlace(in), span(in), PrefixFieldCodec.readList(in, "sources", most, () -> source(in)));
+                new Append(
+                        PrefixFieldCodec.readPlace(in),
+                        span(in),
+                        PrefixFieldCodec.readList(in, "sources", most, () -> source(in)));
             case 2 -> new Take(in.readLong("ticket"));
             case 3 -> new Bytes(in.readSlice("bytes", in.remaining()));
-            default -> new Done(PrefixFieldCodec.readList(in, "rates", most, () -> PrefixFieldCodec.readSize(in, "rate")));
+            default ->
+                new Done(PrefixFieldCodec.readList(in, "rates", most, () -> PrefixFieldCodec.readSize(in, "rate")));
         });
     }
 
     private static ByteWriter put(ByteWriter out, PrefixMessage.Place place, Span span) {
-        PrefixFieldCodec.putNumbers(PrefixFieldCodec.putPlace(out, place).putVarint(span.from()).putVarint(span.to()), span.snapshots());
+        PrefixFieldCodec.putNumbers(
+                PrefixFieldCodec.putPlace(out, place).putVarint(span.from()).putVarint(span.to()), span.snapshots());
         return out;
     }
 

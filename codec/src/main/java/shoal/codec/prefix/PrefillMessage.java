@@ -95,7 +95,8 @@ public sealed interface PrefillMessage {
         if (!(frame instanceof Frame.Prefill(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message of a prefill");
         }
-        return PrefixFieldCodec.readWhole(message, "a message of a prefill", in -> switch ((int) in.readVarint("message", 0, 6)) {
+        return PrefixFieldCodec.readWhole(message, "a message of a prefill", in -> switch ((int)
+                in.readVarint("message", 0, 6)) {
             case 0 -> new Ask(in.readHash("model"), in.readVarint("forwarded", 0, 1) == 1);
             case 1 ->
                 new Offer(
@@ -105,7 +106,9 @@ public sealed interface PrefillMessage {
                         PrefixFieldCodec.readNumber(in, "most tokens"));
             case 2 -> new Probe(in.readSlice("filler", in.remaining()).remaining());
             case 3 ->
-                new Read(PrefixFieldCodec.readText(in, "cache type"), PrefixFieldCodec.readNumbers(in, "tokens", PageHashes.MAX_POSITIONS));
+                new Read(
+                        PrefixFieldCodec.readText(in, "cache type"),
+                        PrefixFieldCodec.readNumbers(in, "tokens", PageHashes.MAX_POSITIONS));
             case 4 ->
                 new Block(
                         PrefixFieldCodec.readNumber(in, "layer"),

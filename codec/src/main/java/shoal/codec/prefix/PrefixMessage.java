@@ -95,23 +95,30 @@ public sealed interface PrefixMessage {
                         out.putByte(1).putText(found.cache()),
                         found.coverages(),
                         each -> PrefixFieldCodec.putNumbers(
-                                PrefixFieldCodec.putLayers(out, each.layers()).putVarint(each.positions()), each.snapshots()));
-            case Lend lend -> PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(2), lend.subject()), lend.layers());
+                                PrefixFieldCodec.putLayers(out, each.layers()).putVarint(each.positions()),
+                                each.snapshots()));
+            case Lend lend ->
+                PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(2), lend.subject()), lend.layers());
             case Lent lent -> put(out.putByte(3), lent.loan());
             case Restore restore ->
                 PrefixFieldCodec.putList(
-                        PrefixFieldCodec.putPlace(PrefixFieldCodec.putSubject(out.putByte(4), restore.subject()), restore.place()),
+                        PrefixFieldCodec.putPlace(
+                                PrefixFieldCodec.putSubject(out.putByte(4), restore.subject()), restore.place()),
                         restore.loans(),
                         loan -> put(out, loan));
-            case Keep keep -> PrefixFieldCodec.putPlace(PrefixFieldCodec.putSubject(out.putByte(5), keep.subject()), keep.place());
-            case Lacks lacks -> PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(10), lacks.subject()), lacks.layers());
+            case Keep keep ->
+                PrefixFieldCodec.putPlace(PrefixFieldCodec.putSubject(out.putByte(5), keep.subject()), keep.place());
+            case Lacks lacks ->
+                PrefixFieldCodec.putLayers(
+                        PrefixFieldCodec.putSubject(out.putByte(10), lacks.subject()), lacks.layers());
             case Held held -> out.putByte(11).putVarint(held.positions());
             case LendRest rest ->
                 PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(12), rest.subject()), rest.layers())
                         .putVarint(rest.from());
             case Mirror mirror ->
                 put(
-                        PrefixFieldCodec.putLayers(PrefixFieldCodec.putSubject(out.putByte(13), mirror.subject()), mirror.layers()),
+                        PrefixFieldCodec.putLayers(
+                                PrefixFieldCodec.putSubject(out.putByte(13), mirror.subject()), mirror.layers()),
                         mirror.loan());
             case Done _ -> out.putByte(6);
             case Purge purge -> out.putByte(8).putHash(purge.model());
@@ -152,7 +159,11 @@ public sealed interface PrefixMessage {
             case 9 -> new FindMade(PrefixFieldCodec.readSubject(in));
             case 10 -> new Lacks(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in));
             case 11 -> new Held(PrefixFieldCodec.readNumber(in, "positions"));
-            case 12 -> new LendRest(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in), PrefixFieldCodec.readNumber(in, "from"));
+            case 12 ->
+                new LendRest(
+                        PrefixFieldCodec.readSubject(in),
+                        PrefixFieldCodec.readLayers(in),
+                        PrefixFieldCodec.readNumber(in, "from"));
             case 13 -> new Mirror(PrefixFieldCodec.readSubject(in), PrefixFieldCodec.readLayers(in), loan(in));
             default -> new Purge(in.readHash("model"));
         });

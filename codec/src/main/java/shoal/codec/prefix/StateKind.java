@@ -24,6 +24,9 @@ public record StateKind(Hash256 model, String order, String cache) {
     }
 
     static StateKind read(ByteCursor in) {
-        return new StateKind(in.readHash("model"), PrefixFieldCodec.readText(in, "order"), PrefixFieldCodec.readText(in, "cache type"));
+        return new StateKind(
+                in.readHash("model"),
+                PrefixFieldCodec.readText(in, "order"),
+                PrefixFieldCodec.readText(in, "cache type"));
     }
 }

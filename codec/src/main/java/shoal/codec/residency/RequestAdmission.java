@@ -71,7 +71,8 @@ final class RequestAdmission {
         long spellNanos = nowNanos - stuckSinceNanos.getOrDefault(wish.file(), nowNanos);
         holds.put(
                 wish.request(),
-                byModel.computeIfAbsent(wish.file(), _ -> new ModelRequestCounts()).add(wish, nowNanos, spellNanos));
+                byModel.computeIfAbsent(wish.file(), _ -> new ModelRequestCounts())
+                        .add(wish, nowNanos, spellNanos));
     }
 
     private @Nullable Hold remove(long request) {

@@ -17,8 +17,8 @@ import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.internal.residency.ClusterSummary;
+import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.Supply;
@@ -222,7 +222,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 && !confirms
                 && neighbours.areMany()
                 && nowNanos < staleNanos) {
-            return effects; // Each request reads the cluster state several times, and a turn passes through all reports.
+            return effects; // Each request reads the cluster state several times, and a turn passes through all
+            // reports.
         }
         busy.forEach(file -> uses.note(file, nowNanos, Demand.UNSAID));
         boolean changed = take(input, nowNanos);

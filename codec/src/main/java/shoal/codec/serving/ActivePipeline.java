@@ -58,7 +58,8 @@ final class ActivePipeline {
     private int pages;
     private int contextLength = Integer.MAX_VALUE;
 
-    ActivePipeline(long number, EngineSettings settings, Surroundings world, IntSupplier term, Consumer<EngineEffect> out) {
+    ActivePipeline(
+            long number, EngineSettings settings, Surroundings world, IntSupplier term, Consumer<EngineEffect> out) {
         this.number = number;
         this.settings = settings;
         this.world = world;
@@ -153,14 +154,16 @@ final class ActivePipeline {
     /** Returns what the scheduler must know of the stages. */
     Scheduler.Input.Ready joined(List<Result.TaskAccepted> accepted, boolean tried) {
         Pipeline now = pipeline();
-        var routed =
-                new StageFrameRouter(number, now, world::trusts, accepted.getLast().runsAhead(), this::send);
+        var routed = new StageFrameRouter(
+                number, now, world::trusts, accepted.getLast().runsAhead(), this::send);
         route = routed;
         everUsed.addAll(now.nodes());
         order = now.order(accepted.stream().map(Result.TaskAccepted::order).toList(), world::activations);
         pages = accepted.stream().mapToInt(Result.TaskAccepted::pages).min().orElseThrow();
-        contextLength =
-                accepted.stream().mapToInt(ActivePipeline::longestSequence).min().orElseThrow();
+        contextLength = accepted.stream()
+                .mapToInt(ActivePipeline::longestSequence)
+                .min()
+                .orElseThrow();
         var fresh = new HashMap<Integer, CopiedPages>();
         for (Result.TaskAccepted stage : accepted) {
             if (stage.fresh()) {

@@ -24,10 +24,10 @@ import shoal.codec.internal.Internal;
 import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.internal.pipeline.SchedulerCounters;
 import shoal.codec.internal.prefix.KvTransferPlanner;
-import shoal.codec.internal.serving.LegacyKvMover;
 import shoal.codec.internal.serving.KvMover;
-import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.internal.serving.KvTransferScheduler;
+import shoal.codec.internal.serving.KvTransport;
+import shoal.codec.internal.serving.LegacyKvMover;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
@@ -110,7 +110,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         this.nowNanos = nowNanos;
         LongSupplier clock = () -> this.nowNanos;
         EmbeddingQueue.Settings embeds = settings.embedding();
-        embedding = embeds == null ? null : new NestedStateMachine<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
+        embedding = embeds == null
+                ? null
+                : new NestedStateMachine<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
         mover = world.openKvNetwork() instanceof KvTransport network
                 ? new KvTransferScheduler(network, settings, world, effects::add, clock)
                 : new LegacyKvMover(effects::add, clock);

@@ -114,8 +114,8 @@ final class ModelReplica {
         scheduling = new NestedStateMachine<>(scheduler, context.clock(), this::carryOut);
         var host = new CacheHost();
         cache = new ExternalKvCache(number, stages, scheduler, context.mover(), bySession, context.clock(), host);
-        sharing =
-                new ParallelPrefill(number, stages, scheduler, context, host::schedule, node -> set.mayPrefill(node, this));
+        sharing = new ParallelPrefill(
+                number, stages, scheduler, context, host::schedule, node -> set.mayPrefill(node, this));
     }
 
     boolean owns(long pipeline) {

@@ -233,7 +233,10 @@ final class ParallelPrefill {
                     reviewAt = isTimed(open) ? reviewAt : 0;
                     speeds.computed(open.stages.pipeline(), passed.tokenCount(), result.busyMicros(), now);
                     for (Frame.StageEntry section : open.stages.pipeline().entries()) {
-                        sectionPositions.merge(section.node(), (long) passed.tokenCount() * section.layers().count(), Long::sum);
+                        sectionPositions.merge(
+                                section.node(),
+                                (long) passed.tokenCount() * section.layers().count(),
+                                Long::sum);
                     }
                     prefilled = passed.end();
                     advancedNanos = now;
@@ -498,8 +501,8 @@ final class ParallelPrefill {
         if (sections == null || !sections.cut.equals(cut)) {
             close();
             epoch = epoch.next();
-            sections =
-                    new PrefillPipeline(number, world.nextId(), epoch, cut, answering.pipeline(), answering.sections(number));
+            sections = new PrefillPipeline(
+                    number, world.nextId(), epoch, cut, answering.pipeline(), answering.sections(number));
             sections.turnTo(prompt);
         }
         phase = Phase.PREPARING;

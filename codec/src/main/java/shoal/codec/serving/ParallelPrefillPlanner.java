@@ -164,7 +164,8 @@ record ParallelPrefillPlanner(Pipeline answering, LayerHolders model, PrefillSpe
 
     /** Whether this cut, or the answering pipeline if it is empty, takes a quarter longer than the best would if pages cost nothing. */
     boolean isSlowedByLink(List<Section> cut, int tokens) {
-        var free = new ParallelPrefillPlanner(answering, new LayerHolders(model.holders(), 0, 0, model.bound()), speeds, 0);
+        var free = new ParallelPrefillPlanner(
+                answering, new LayerHolders(model.holders(), 0, 0, model.bound()), speeds, 0);
         List<Section> ideal = free.plan(0, tokens);
         return !ideal.isEmpty()
                 && Math.min(tokenMicros(ideal), cut.isEmpty() ? aloneMicros() : tokenMicros(cut))

@@ -56,14 +56,17 @@ final class ReplicaDispatcher {
 
     private record SentAhead(ModelReplica target, long untilNanos) {}
 
-    private record Move(RequestState row, SchedulerLoad.Job job, ModelReplica source, ModelReplica target, double gain) {}
+    private record Move(
+            RequestState row, SchedulerLoad.Job job, ModelReplica source, ModelReplica target, double gain) {}
 
     ReplicaDispatcher(SharedReplicaContext context, ReplicaSet replicas) {
         this.context = context;
         this.replicas = replicas;
         primary = replicas.primary;
-        transfers =
-                context.mover() instanceof KvTransferScheduler own && context.world().allowsReplicas() ? own : null;
+        transfers = context.mover() instanceof KvTransferScheduler own
+                        && context.world().allowsReplicas()
+                ? own
+                : null;
     }
 
     void submit(RequestState row, long session) {
@@ -259,8 +262,9 @@ final class ReplicaDispatcher {
                     move.job.computed(), reuse(move.source, move.row, sequence).cached()));
             int held = reuse(move.target, move.row, sequence).cached();
             ReplicaLoadBalancer.Load there = loadOf.apply(move.target);
-            boolean losesLittle =
-                    job.computed() - held < KvTransferPlanner.LEAST_GAIN || !mayTravel(job) || sentAhead.containsKey(move.row);
+            boolean losesLittle = job.computed() - held < KvTransferPlanner.LEAST_GAIN
+                    || !mayTravel(job)
+                    || sentAhead.containsKey(move.row);
             if (losesLittle
                     && ReplicaLoadBalancer.gain(job, loadOf.apply(move.source), there, held) > 0
                     && (move.row.released.isEmpty()

@@ -112,7 +112,8 @@ final class ReplicaSet {
         }
     }
 
-    ReplicaSet(long number, SharedReplicaContext context, ModelReplica.Requests requests, ModelReplica.Owner placement) {
+    ReplicaSet(
+            long number, SharedReplicaContext context, ModelReplica.Requests requests, ModelReplica.Owner placement) {
         this.context = context;
         this.requests = requests;
         primary = new ModelReplica(number, context, this, requests, placement);

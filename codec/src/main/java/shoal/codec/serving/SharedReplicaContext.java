@@ -1,10 +1,10 @@
 package shoal.codec.serving;
 
-import shoal.codec.base.NodeId;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
+import shoal.codec.base.NodeId;
 import shoal.codec.internal.serving.KvMover;
 
 /**

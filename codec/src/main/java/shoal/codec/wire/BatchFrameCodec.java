@@ -313,5 +313,4 @@ final class BatchFrameCodec implements PayloadCodec {
             guess.tokens().forEach(w::putInt);
         }
     }
-
 }

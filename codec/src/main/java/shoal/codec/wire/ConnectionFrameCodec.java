@@ -93,5 +93,4 @@ final class ConnectionFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

@@ -61,5 +61,4 @@ final class DhtFrameCodec implements PayloadCodec {
                 .putSizedBytes(signed.publicKey())
                 .putSizedBytes(signed.signature());
     }
-
 }

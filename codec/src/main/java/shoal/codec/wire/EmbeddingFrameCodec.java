@@ -86,5 +86,4 @@ final class EmbeddingFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

@@ -94,5 +94,4 @@ final class ExpertFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

@@ -1,6 +1,5 @@
 package shoal.codec.wire;
 
-
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,6 +1,5 @@
 package shoal.codec.wire;
 
-
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

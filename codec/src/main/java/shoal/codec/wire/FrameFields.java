@@ -127,5 +127,4 @@ final class FrameFields {
             putFloat(w, entry.logprob());
         }
     }
-
 }

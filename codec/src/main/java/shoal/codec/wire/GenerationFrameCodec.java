@@ -130,5 +130,4 @@ final class GenerationFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

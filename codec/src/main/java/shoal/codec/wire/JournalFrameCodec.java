@@ -85,5 +85,4 @@ final class JournalFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

@@ -85,5 +85,4 @@ final class KvCacheFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

@@ -109,5 +109,4 @@ final class LivenessFrameCodec implements PayloadCodec {
     private static void putWakeOffer(ByteWriter w, Frame.WakeOffer offer) {
         w.putLong(offer.mac()).putInt(offer.network()).putByte(offer.prefixLength());
     }
-
 }

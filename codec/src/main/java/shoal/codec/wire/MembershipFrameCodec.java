@@ -72,5 +72,4 @@ final class MembershipFrameCodec implements PayloadCodec {
                 ByteBuffer.wrap(c.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES)),
                 c.readVarint("time", 0, Frame.RosterNews.MAX_SECONDS));
     }
-
 }

@@ -99,5 +99,4 @@ final class PieceFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

@@ -1,6 +1,5 @@
 package shoal.codec.wire;
 
-
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 
@@ -40,5 +39,4 @@ final class ProxyFrameCodec implements PayloadCodec {
             default -> throw misplaced(frame.type());
         }
     }
-
 }

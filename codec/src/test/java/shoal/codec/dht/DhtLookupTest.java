@@ -43,14 +43,20 @@ class DhtLookupTest {
         }
         var lookup = new DhtLookup(Hash256.ZERO, SELF, known);
         assertEquals(
-                List.of(new DhtLookup.Ask(known.get(0)), new DhtLookup.Ask(known.get(1)), new DhtLookup.Ask(known.get(2))),
+                List.of(
+                        new DhtLookup.Ask(known.get(0)),
+                        new DhtLookup.Ask(known.get(1)),
+                        new DhtLookup.Ask(known.get(2))),
                 List.copyOf(lookup.handle(new DhtLookup.Start(), 7)));
         assertEquals(7 + DhtLookup.PATIENCE_NANOS, lookup.deadlineNanos());
         assertEquals(List.of(), lookup.handle(new DhtLookup.Tick(), 6 + DhtLookup.PATIENCE_NANOS));
         assertEquals(
-                3, lookup.handle(new DhtLookup.Tick(), 7 + DhtLookup.PATIENCE_NANOS).size());
+                3,
+                lookup.handle(new DhtLookup.Tick(), 7 + DhtLookup.PATIENCE_NANOS)
+                        .size());
         var late = new DhtLookup.Answered(known.get(0).id(), List.of());
-        assertEquals(List.of(), lookup.handle(late, 8 + DhtLookup.PATIENCE_NANOS), "a late answer opens no fourth place");
+        assertEquals(
+                List.of(), lookup.handle(late, 8 + DhtLookup.PATIENCE_NANOS), "a late answer opens no fourth place");
         for (int i = 3; i < 10; i++) {
             lookup.handle(new DhtLookup.Failed(known.get(i).id()), 9 + DhtLookup.PATIENCE_NANOS);
         }
@@ -82,7 +88,11 @@ class DhtLookupTest {
             known.sort(Comparator.comparing(target::xor));
             knows.put(
                     id,
-                    known.stream().distinct().limit(20).map(DhtLookupTest::contact).toList());
+                    known.stream()
+                            .distinct()
+                            .limit(20)
+                            .map(DhtLookupTest::contact)
+                            .toList());
         }
         var lookup = new DhtLookup(target, SELF, List.of(contact(ids.get(0)), contact(ids.get(1))));
         var inFlight = new ArrayDeque<Contact>();
@@ -110,7 +120,9 @@ class DhtLookupTest {
             Contact next = inFlight.remove();
             Hash256 id = next.id().hash();
             effects = List.copyOf(lookup.handle(
-                    dead.contains(id) ? new DhtLookup.Failed(next.id()) : new DhtLookup.Answered(next.id(), knows.get(id)),
+                    dead.contains(id)
+                            ? new DhtLookup.Failed(next.id())
+                            : new DhtLookup.Answered(next.id(), knows.get(id)),
                     now));
         }
         List<Contact> oracle = ids.stream()
@@ -164,7 +176,8 @@ class DhtLookupTest {
         var effects = new ArrayDeque<>(lookup.handle(new DhtLookup.Start(), 0));
         while (effects.peek() instanceof DhtLookup.Ask(Contact asked)) {
             effects.remove();
-            effects.addAll(lookup.handle(new DhtLookup.Answered(asked.id(), truths.getOrDefault(asked, accomplices)), 1));
+            effects.addAll(
+                    lookup.handle(new DhtLookup.Answered(asked.id(), truths.getOrDefault(asked, accomplices)), 1));
         }
         assertEquals(holder, ((DhtLookup.Done) effects.remove()).closest().getFirst());
     }

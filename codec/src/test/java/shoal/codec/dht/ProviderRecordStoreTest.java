@@ -16,7 +16,8 @@ import shoal.codec.wire.SignedRecord;
 
 class ProviderRecordStoreTest {
     private static final long NOW = DhtWorld.EPOCH;
-    private final ProviderRecordStore store = new ProviderRecordStore(new NodeId(Hash256.ZERO), DhtWorld::pretendedAuthentic);
+    private final ProviderRecordStore store =
+            new ProviderRecordStore(new NodeId(Hash256.ZERO), DhtWorld::pretendedAuthentic);
     private final Hash256 key = RoutingTableTest.contact(77).id().hash();
 
     private static SignedRecord record(Hash256 key, int provider, long issued, long expires) {

@@ -16,7 +16,8 @@ final class DraftTokensTest {
 
     /** Two slices with the guesses 7 and 8 are on their way. */
     DraftTokensTest() {
-        new DraftPolicy().offer(draftTokens.draft, List.of(Proposal.ofBlock(7, 0), Proposal.ofBlock(8, 1)), Proposer.NONE);
+        new DraftPolicy()
+                .offer(draftTokens.draft, List.of(Proposal.ofBlock(7, 0), Proposal.ofBlock(8, 1)), Proposer.NONE);
         draftTokens.flights.add(new DraftTokens.Flight(6, 0));
         draftTokens.runsAhead = true;
         draftTokens.live = 2;

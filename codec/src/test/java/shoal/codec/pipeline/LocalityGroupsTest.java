@@ -36,8 +36,8 @@ class LocalityGroupsTest {
     @Test
     void aRouteThatBeginsFarAwayEndsAtHome() {
         long far = LinkTimes.FAR_NANOS;
-        var apart =
-                new LocalityGroups(new long[][] {{0, far, far, far}, {far, 0, far, 0}, {far, far, 0, far}, {far, 0, far, 0}});
+        var apart = new LocalityGroups(
+                new long[][] {{0, far, far, far}, {far, 0, far, 0}, {far, far, 0, far}, {far, 0, far, 0}});
         assertTrue(apart.areSeveral());
         assertArrayEquals(new int[] {0, 2, 1}, apart.together(new int[] {0, 1, 2}));
         assertArrayEquals(new int[] {1, 2, 0}, apart.together(new int[] {1, 2, 0}));

@@ -274,7 +274,8 @@ class PlacementSearchTest {
         long[] bytes = LongStream.generate(() -> 1).limit(parts).toArray();
         long[] memory = LongStream.generate(() -> 1).limit(nodes).toArray();
 
-        PlacementSearch.Route found = new PlacementSearch(nanos, new long[nodes][parts], bytes, memory, links).best(1, false);
+        PlacementSearch.Route found =
+                new PlacementSearch(nanos, new long[nodes][parts], bytes, memory, links).best(1, false);
 
         assertEquals(10 * parts + parts + 1, found.total());
     }

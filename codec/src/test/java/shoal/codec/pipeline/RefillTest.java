@@ -14,8 +14,12 @@ final class RefillTest {
     @Test
     void neighboursFormAGroupAlsoAcrossTwoLosses() {
         List<FailedOverStageRange> first = FailedOverStageRange.of(new TreeSet<>(List.of(0, 1, 3, 6)));
-        assertEquals(List.of(new FailedOverStageRange(0, 1), new FailedOverStageRange(3, 3), new FailedOverStageRange(6, 6)), first);
-        assertEquals(List.of(new FailedOverStageRange(0, 3), new FailedOverStageRange(6, 6)), FailedOverStageRange.join(first, List.of(new FailedOverStageRange(2, 2))));
+        assertEquals(
+                List.of(new FailedOverStageRange(0, 1), new FailedOverStageRange(3, 3), new FailedOverStageRange(6, 6)),
+                first);
+        assertEquals(
+                List.of(new FailedOverStageRange(0, 3), new FailedOverStageRange(6, 6)),
+                FailedOverStageRange.join(first, List.of(new FailedOverStageRange(2, 2))));
     }
 
     /** @param states which of the two stages have a state in their replica, as bits */

@@ -84,7 +84,8 @@ class RoutingTest {
         """)
     void aRequestGoesWhereItsModelIsServed(String cards, int waitedSeconds, String expected) {
         assertEquals(
-                expected, route(clusterState(cards, false), new Routing.Wish("a", true, null, Set.of()), waitedSeconds));
+                expected,
+                route(clusterState(cards, false), new Routing.Wish("a", true, null, Set.of()), waitedSeconds));
     }
 
     @Test

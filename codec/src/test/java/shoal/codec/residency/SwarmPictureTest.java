@@ -131,7 +131,8 @@ class SwarmPictureTest {
                 clusterState().model("a"));
         assertEquals(cards.subList(1, 2), clusterState().speakers());
         assertEquals(cards.subList(1, 2), clusterState().others().cards());
-        assertEquals(new SwarmPicture.Overview("a", true, "", id(1)), clusterState().health());
+        assertEquals(
+                new SwarmPicture.Overview("a", true, "", id(1)), clusterState().health());
     }
 
     @Test

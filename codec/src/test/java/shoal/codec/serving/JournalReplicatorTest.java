@@ -30,7 +30,8 @@ final class JournalReplicatorTest {
     private long now;
 
     private JournalReplicator replicator() {
-        return new JournalReplicator(journal, () -> now, told::add, (_, event) -> told.add(event), _ -> told.add("given up"));
+        return new JournalReplicator(
+                journal, () -> now, told::add, (_, event) -> told.add(event), _ -> told.add("given up"));
     }
 
     private static Frame.JournalBegun begun() {

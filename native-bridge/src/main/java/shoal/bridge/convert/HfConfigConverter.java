@@ -41,7 +41,8 @@ record HfConfigConverter(
         var keys = GgufArchitectureMetadata.ofModel(family.architecture());
         var metadata = keys.metadata();
         boolean isGranite4 = family.has(CheckpointFamily.Trait.GRANITE_4);
-        var shape = DecoderDimensions.read(text, text.get(isGranite4 ? "shared_intermediate_size" : "intermediate_size"));
+        var shape =
+                DecoderDimensions.read(text, text.get(isGranite4 ? "shared_intermediate_size" : "intermediate_size"));
         int headSize = shape.headSize();
         var rope = new RopeConfig(text);
         shape.writeTo(keys, Math.min(rope.contextLength(), exactContext(text, shape.layers())));

@@ -146,12 +146,11 @@ final class LoraTensorMapper {
     }
 
     private static MalformedException refusal(Safetensors.Tensor tensor) {
-        return new MalformedException(
-                "the adapter has trained " + JsonValue.shorten(HfTensorMapper.bare(tensor.name()))
-                        + (HfTensorMapper.isIgnored(tensor.name())
-                                ? ", which is no part of the language model."
-                                : ", and only the factors and biases of dense matrices are applied.")
-                        + LoraConfig.MERGE);
+        return new MalformedException("the adapter has trained " + JsonValue.shorten(HfTensorMapper.bare(tensor.name()))
+                + (HfTensorMapper.isIgnored(tensor.name())
+                        ? ", which is no part of the language model."
+                        : ", and only the factors and biases of dense matrices are applied.")
+                + LoraConfig.MERGE);
     }
 
     /** PEFT saves the embedding and the output as they were, if either is adapted or the vocabulary has grown. */

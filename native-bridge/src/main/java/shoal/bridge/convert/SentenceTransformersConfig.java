@@ -31,7 +31,8 @@ final class SentenceTransformersConfig {
     }
 
     /** Writes the keys of an embedding model. One without modules gets mean pooling, as in sentence-transformers. */
-    static void writeTo(GgufArchitectureMetadata keys, HfCheckpointFolder folder, int contextLength) throws IOException {
+    static void writeTo(GgufArchitectureMetadata keys, HfCheckpointFolder folder, int contextLength)
+            throws IOException {
         requireKnownModules(folder);
         Pooling.Kind kind = pools(folder) ? kind(folder.json(HfFileSelector.POOLING)) : Pooling.Kind.MEAN;
         keys.putInt("pooling_type", kind.number());

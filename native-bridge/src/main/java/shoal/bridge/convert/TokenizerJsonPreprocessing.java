@@ -54,7 +54,8 @@ record TokenizerJsonPreprocessing(String pre, boolean nfc, boolean ignoreMerges,
             throw settings.get("add_prefix_space").unsupported("only false for byte-level BPE");
         }
         return switch (settings.get("tokenizer_class").text("")) {
-            case "Qwen2Tokenizer", "Qwen2TokenizerFast" -> new TokenizerJsonPreprocessing("qwen2", true, false, Spaces.KEEP);
+            case "Qwen2Tokenizer", "Qwen2TokenizerFast" ->
+                new TokenizerJsonPreprocessing("qwen2", true, false, Spaces.KEEP);
             default ->
                 throw new MalformedException(
                         "tokenizer.json is missing, and vocab.json does not say how text is split into words. Copy tokenizer.json from the model or its base model.");
@@ -102,7 +103,8 @@ record TokenizerJsonPreprocessing(String pre, boolean nfc, boolean ignoreMerges,
         }
         return switch (String.join(" ", normalizers)) {
             case "Replace" -> new TokenizerJsonPreprocessing("default", false, false, Spaces.REPLACE);
-            case "Prepend Replace", "Replace Prepend" -> new TokenizerJsonPreprocessing("default", false, false, Spaces.PREPEND);
+            case "Prepend Replace", "Replace Prepend" ->
+                new TokenizerJsonPreprocessing("default", false, false, Spaces.PREPEND);
             default -> throw normalizer.unsupported("the normalizers of Llama 2, Mistral and Gemma");
         };
     }

@@ -60,7 +60,8 @@ final class TokenizerMetadata {
         JsonValue model = tokenizer.get("model");
         BpeVocabularyConverter.requireSupported(model);
         TokenizerJsonPreprocessing pipeline = TokenizerJsonPreprocessing.of(tokenizer);
-        BpeVocabularyConverter.convert(model.get("vocab"), BpeVocabularyConverter.merges(model), pipeline, tokens, keys);
+        BpeVocabularyConverter.convert(
+                model.get("vocab"), BpeVocabularyConverter.merges(model), pipeline, tokens, keys);
         for (JsonValue entry : tokenizer.get("added_tokens").elements()) {
             tokens.add(entry.get("id").integer(0, Integer.MAX_VALUE), entry);
         }
@@ -113,7 +114,8 @@ final class TokenizerMetadata {
         List<Integer> before = new ArrayList<>();
         List<Integer> after = new ArrayList<>();
         for (JsonValue step : TokenizerJsonPreprocessing.steps(postProcessor, "processors")) {
-            if (!TokenizerJsonPreprocessing.is(step, "TemplateProcessing") && !TokenizerJsonPreprocessing.is(step, "ByteLevel")) {
+            if (!TokenizerJsonPreprocessing.is(step, "TemplateProcessing")
+                    && !TokenizerJsonPreprocessing.is(step, "ByteLevel")) {
                 throw step.get("type").unsupported("TemplateProcessing and ByteLevel");
             }
             List<Integer> side = before;

@@ -131,8 +131,8 @@ final class WordPieceConverter {
                 tokenizer.get("model").get("max_input_chars_per_word").integer(1, Integer.MAX_VALUE, USUAL_WORD_LENGTH);
         keys.put(
                 "tokenizer.ggml.normalizer.lowercase",
-                new MetadataValue.Bool(
-                        lowerCase || SentenceTransformersConfig.lowerCase(folder).flag(false)));
+                new MetadataValue.Bool(lowerCase
+                        || SentenceTransformersConfig.lowerCase(folder).flag(false)));
         keys.put("tokenizer.ggml.normalizer.strip_accents", new MetadataValue.Bool(stripAccents));
         keys.put(TokenizerRules.MAX_WORD_LENGTH, new MetadataValue.UInt32(wordLength));
     }

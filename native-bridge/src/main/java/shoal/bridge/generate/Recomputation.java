@@ -93,7 +93,8 @@ public final class Recomputation implements AutoCloseable {
 
     /** Whether these kernels get the very bits of a stage that was set up so. */
     public static boolean canRepeat(StageSetup setup) {
-        return setup.order().equals(CorrectedModelMark.marked(SumOrder.NAME, CorrectedModelMark.isMarked(setup.order())));
+        return setup.order()
+                .equals(CorrectedModelMark.marked(SumOrder.NAME, CorrectedModelMark.isMarked(setup.order())));
     }
 
     /** Opens the layers as the stage had them. The kernels must keep {@link SumOrder}. */

@@ -155,7 +155,8 @@ public final class PrefillReader implements AutoCloseable {
             return;
         }
         try (Arena arena = Arena.ofShared()) {
-            KeyValuePages pages = new KvStagingBuffer(memory.shape(), batch.tokenCount(), arena).at(first, memory.length());
+            KeyValuePages pages =
+                    new KvStagingBuffer(memory.shape(), batch.tokenCount(), arena).at(first, memory.length());
             shared.run(() -> memory.copyTo(pages));
             for (int part : KvStagingBuffer.pagedParts(memory.shape())) {
                 send(index, part, false, first, memory.length(), pages.layer(part), outlet);

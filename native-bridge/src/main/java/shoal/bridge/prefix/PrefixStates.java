@@ -103,7 +103,10 @@ public final class PrefixStates {
                 for (int part = 0; part < shape.parts().size(); part++) {
                     if (header.parts().get(part).snapshotBytes() > 0) {
                         writer.write(
-                                part, header.blockOfSnapshot(length), 1, KvStagingBuffer.snapshotOf(shape, part, snapshot));
+                                part,
+                                header.blockOfSnapshot(length),
+                                1,
+                                KvStagingBuffer.snapshotOf(shape, part, snapshot));
                     }
                 }
             }

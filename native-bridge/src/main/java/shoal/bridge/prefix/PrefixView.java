@@ -173,7 +173,8 @@ public final class PrefixView implements AutoCloseable {
                 throw new IOException(
                         "layers " + shared.stage().range() + " remember other things than the prefix has");
             }
-            KvPageCopyEndpoints.copy(shape, this::read, KvPageCopyEndpoints.writer(shared, memory), 0, positions, progress);
+            KvPageCopyEndpoints.copy(
+                    shape, this::read, KvPageCopyEndpoints.writer(shared, memory), 0, positions, progress);
             if (shape.needsSnapshots()) {
                 MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
                 for (int part = 0; part < origins.size(); part++) {

@@ -293,7 +293,9 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
         }
         switch (reply) {
             case null -> {}
-            case AnswerReplicationReply.Taken _, AnswerReplicationReply.Unknown _, AnswerReplicationReply.Withheld _ -> {}
+            case AnswerReplicationReply.Taken _,
+                    AnswerReplicationReply.Unknown _,
+                    AnswerReplicationReply.Withheld _ -> {}
             case AnswerReplicationReply.Stopped() -> stop(now);
             case AnswerReplicationReply.Whole _, AnswerReplicationReply.Unfinished _ when transcript.isWhole() -> {}
             case AnswerReplicationReply.Whole whole -> overtaken(whole.copy(), now);

@@ -44,7 +44,10 @@ final class AnswerReplicator {
      *
      * @param message makes a push of a rank and a delta
      */
-    boolean push(List<NodeId> standbys, BiFunction<Integer, AnswerTranscript.Delta, AnswerReplicationRequest> message, long now) {
+    boolean push(
+            List<NodeId> standbys,
+            BiFunction<Integer, AnswerTranscript.Delta, AnswerReplicationRequest> message,
+            long now) {
         boolean isDone = transcript.isOver();
         for (int i = 0; i < Math.min(AnswerReplicationRequest.COPIES, standbys.size()); i++) {
             Follower follower = followers.computeIfAbsent(standbys.get(i), _ -> new Follower());

@@ -136,12 +136,17 @@ public sealed interface KvMessage {
                         .get()
                 - FIRST_NUMBER) {
             case 0 ->
-                new Scoped(PrefixFieldCodec.readText(in, "scope"), new Frame.Prefix(in.readSlice("question", in.remaining())));
+                new Scoped(
+                        PrefixFieldCodec.readText(in, "scope"),
+                        new Frame.Prefix(in.readSlice("question", in.remaining())));
             case 1 -> new Working(PrefixFieldCodec.readNumber(in, "seconds"));
             case 2 -> new Renew(in.readHash("pieces root"));
             case 3 ->
                 new MirrorBackup(
-                        PrefixFieldCodec.readSubject(in), source(in), in.readLong("session"), in.readVarint("writes", 0, 1) == 1);
+                        PrefixFieldCodec.readSubject(in),
+                        source(in),
+                        in.readLong("session"),
+                        in.readVarint("writes", 0, 1) == 1);
             case 4 ->
                 new BeginBackup(
                         in.readLong("pipeline"),
@@ -183,6 +188,7 @@ public sealed interface KvMessage {
     }
 
     private static KvBackupSource source(ByteCursor in) {
-        return new KvBackupSource(in.readLong("pipeline"), PrefixFieldCodec.readLayers(in), new NodeId(in.readHash("sender")));
+        return new KvBackupSource(
+                in.readLong("pipeline"), PrefixFieldCodec.readLayers(in), new NodeId(in.readHash("sender")));
     }
 }

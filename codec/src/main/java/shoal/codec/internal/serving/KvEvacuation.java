@@ -62,8 +62,8 @@ final class KvEvacuation {
         Runnable rescued = PendingKvRequests.afterAll(spares.size(), done);
         for (KvTransferPlanner.Stage stage : KvTransferScheduler.stages(prefix)) {
             ArrayDeque<Part> queue = queues.computeIfAbsent(stage.node(), _ -> new ArrayDeque<>());
-            int stored =
-                    transfers.directory.longest(stage.node(), new KvCacheDirectory.Query(subject, false), stage.layers());
+            int stored = transfers.directory.longest(
+                    stage.node(), new KvCacheDirectory.Query(subject, false), stage.layers());
             double bytes =
                     positionBytes * stage.layers().count() * (subject.pages().positions() - stored);
             queue.add(new Part(prefix, subject, stage, hasStates ? null : spares.get(stage.index()), bytes, rescued));

@@ -123,7 +123,8 @@ final class KvRestoreJob {
         String cache = transfers.directory.cacheOf(KvTransferScheduler.nodes(prefix));
         lenders.removeIf(node -> !Objects.equals(cache, transfers.directory.cacheOf(List.of(node))));
         KvTransferPlanner.Fill best = cache == null ? null : transfers.planner.fill(need, lenders);
-        if (!unanswered.isEmpty() && (best == null || best.positions() + KvTransferPlanner.LEAST_GAIN <= awaited.most())) {
+        if (!unanswered.isEmpty()
+                && (best == null || best.positions() + KvTransferPlanner.LEAST_GAIN <= awaited.most())) {
             return;
         }
         if (best == null || !listener.reserve(!best.subject().order().equals(prefix.order()))) {
@@ -190,7 +191,9 @@ final class KvRestoreJob {
         return secondsLeft -> {
             advancedNanos = transfers.clock.getAsLong();
             long leftNanos = Duration.ofSeconds(secondsLeft).toNanos();
-            if (!isOver && leftNanos > patienceNanos && advancedNanos - begunNanos >= KvTransferPlanner.LEAST_WAIT_NANOS) {
+            if (!isOver
+                    && leftNanos > patienceNanos
+                    && advancedNanos - begunNanos >= KvTransferPlanner.LEAST_WAIT_NANOS) {
                 transfers.planner.tooSlow(plan, stage, advancedNanos - begunNanos + leftNanos);
                 fail("it needs another " + secondsLeft + " s, and computing is quicker");
             }

@@ -92,7 +92,8 @@ public final class KvTransferScheduler implements KvMover {
                         Provenance.of(own.order()).exact()
                                 ? own.order()
                                 : CorrectedModelMark.foreign(network.cpuOrder(), own.order(), false),
-                        CorrectedModelMark.foreign(Provenance.ANY_INEXACT, own.order(), Int8CacheMark.isMarked(own.order())))
+                        CorrectedModelMark.foreign(
+                                Provenance.ANY_INEXACT, own.order(), Int8CacheMark.isMarked(own.order())))
                 : List.of(own.order());
         var queries = new ArrayList<KvCacheDirectory.Query>();
         orders.forEach(order ->
@@ -103,7 +104,8 @@ public final class KvTransferScheduler implements KvMover {
         List<KvTransferPlanner.Stage> stages = stages(prefix).stream()
                 .filter(stage -> wait.refilled().isEmpty() || wait.refilled().contains(stage.index()))
                 .toList();
-        var job = new KvRestoreJob(this, wish, new KvTransferPlanner.Need(queries, stages, wait.held(), wish.nanosPerPosition()));
+        var job = new KvRestoreJob(
+                this, wish, new KvTransferPlanner.Need(queries, stages, wait.held(), wish.nanosPerPosition()));
         restores.add(job);
         queue.add(KvTransferQueue.Kind.LOOKUP, wait.request().user(), job::lookUp);
     }
@@ -134,7 +136,10 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     static List<NodeId> nodes(EngineEffect.Prefix prefix) {
-        return stages(prefix).stream().map(KvTransferPlanner.Stage::node).distinct().toList();
+        return stages(prefix).stream()
+                .map(KvTransferPlanner.Stage::node)
+                .distinct()
+                .toList();
     }
 
     @Override
@@ -167,7 +172,10 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     private void protect(
-            EngineEffect.KeepPrefix wish, KvCacheDirectory.Query query, KvTransferPlanner.Stage stage, boolean hasStates) {
+            EngineEffect.KeepPrefix wish,
+            KvCacheDirectory.Query query,
+            KvTransferPlanner.Stage stage,
+            boolean hasStates) {
         EngineEffect.Prefix prefix = wish.prefix();
         Runnable written = wish.mirrors().get(stage.index()) instanceof NodeId mirror
                         && world.trusts(stage.node())
@@ -249,7 +257,8 @@ public final class KvTransferScheduler implements KvMover {
                 new PrefixMessage.Subject(
                         model, order, PageHashes.of(new int[PageHashes.PAGE_POSITIONS], PageHashes.PAGE_POSITIONS)),
                 false);
-        Runnable told = PendingKvRequests.afterAll(nodes.size(), () -> areAlike.accept(directory.cacheOf(nodes) != null));
+        Runnable told =
+                PendingKvRequests.afterAll(nodes.size(), () -> areAlike.accept(directory.cacheOf(nodes) != null));
         nodes.forEach(node -> questions.find(node, "", any, _ -> told.run()));
     }
 

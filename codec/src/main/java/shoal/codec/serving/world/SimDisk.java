@@ -1,9 +1,7 @@
 package shoal.codec.serving.world;
 
-import shoal.codec.models.Survey;
-import shoal.codec.base.NodeId;
-import java.util.ArrayDeque;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -15,12 +13,14 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
 import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Pulls;
+import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
@@ -150,7 +150,8 @@ final class SimDisk {
     /** Asks each member for its report, as the product does, and goes on without those that are silent. */
     private void survey(Consumer<Survey> then) {
         var replies = new HashMap<NodeId, DiskReport>();
-        List<SimHost> others = models.takingPart().filter(host -> host != machine.host).toList();
+        List<SimHost> others =
+                models.takingPart().filter(host -> host != machine.host).toList();
         var ends = new ArrayDeque<Runnable>(List.of(() -> machine.confirm(
                 () -> then.accept(machine.clusterState().survey(stored.list).withReplies(replies)))));
         Runnable end = () -> Stream.ofNullable(ends.poll()).forEach(Runnable::run);

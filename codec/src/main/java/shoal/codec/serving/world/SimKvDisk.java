@@ -120,8 +120,8 @@ final class SimKvDisk {
         var related = new HashMap<File, KvDiskEviction.Relation>();
         chains(subject).stream()
                 .filter(chain -> chain.positions() >= KvTransferPlanner.LEAST_CONTINUED)
-                .forEach(
-                        chain -> related.put(chain.links().getLast().file(), KvDiskEviction.Relation.SAME_CONVERSATION));
+                .forEach(chain ->
+                        related.put(chain.links().getLast().file(), KvDiskEviction.Relation.SAME_CONVERSATION));
         List<File> before = before(subject, layers, from);
         before.forEach(file -> related.put(file, KvDiskEviction.Relation.CONTINUED));
         if (host.fullDisks > 0 || from > 0 && before.isEmpty()) {

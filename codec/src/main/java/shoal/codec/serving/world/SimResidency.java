@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.internal.residency.ClusterSummary;
+import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
@@ -331,7 +331,8 @@ final class SimResidency {
             case ResidencyEffect.AskSupply(String file) ->
                 process.after(0, () -> {
                     if (models.files.isFaulty(file)) {
-                        confirm(() -> driver.accept(new ResidencyInput.Supplied(file, models.files.supply(clusterState()))));
+                        confirm(() ->
+                                driver.accept(new ResidencyInput.Supplied(file, models.files.supply(clusterState()))));
                     } else {
                         driver.accept(new ResidencyInput.Supplied(file, Supply.AT_HAND));
                     }
@@ -388,8 +389,9 @@ final class SimResidency {
                     ? new ResidencyInput.Answered(with.id)
                     : new ResidencyInput.Heard(with.id, other.state.report(other.process.nowNanos()));
             Consumer<SimResidency> theirs = other == null ? _ -> {} : other.disks();
-            ClusterSummary summary =
-                    other == null || report == null ? ClusterSummary.NONE : other.state.summary(other.process.nowNanos());
+            ClusterSummary summary = other == null || report == null
+                    ? ClusterSummary.NONE
+                    : other.state.summary(other.process.nowNanos());
             far.send(_ -> {
                 stream.close();
                 theirs.accept(this);

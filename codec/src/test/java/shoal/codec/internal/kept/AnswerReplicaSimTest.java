@@ -67,7 +67,9 @@ final class AnswerReplicaSimTest {
             case 5 -> victim.feed(new AnswerReplicaInput.Ended(SimKeepers.CANCELLED));
             case 6 ->
                 victim.feed(
-                        random.nextInt(4) == 0 ? new AnswerReplicaInput.Stop() : new AnswerReplicaInput.Ended(SimKeepers.FAILED));
+                        random.nextInt(4) == 0
+                                ? new AnswerReplicaInput.Stop()
+                                : new AnswerReplicaInput.Ended(SimKeepers.FAILED));
             case 7, 8, 9, 10 -> victim.moveTo(0);
             default -> victim.moveTo(random.nextInt(1, 3));
         }

@@ -124,7 +124,8 @@ final class SimKeepers {
                     + (replica == null
                             ? "nothing"
                             : replica.handle(
-                                    new AnswerReplicaInput.Received(id, new AnswerReplicationRequest.Probe(false)), sim.nowNanos()));
+                                    new AnswerReplicaInput.Received(id, new AnswerReplicationRequest.Probe(false)),
+                                    sim.nowNanos()));
         }
 
         private void forget() {
@@ -175,7 +176,9 @@ final class SimKeepers {
                 case AnswerReplicaEffect.Send send -> send(kept, send);
                 case AnswerReplicaEffect.Abandon(long call) -> abandoned.add(call);
                 case AnswerReplicaEffect.Respond(AnswerReplicationReply reply) ->
-                    response = repliesBare && reply instanceof AnswerReplicationReply.Whole ? new AnswerReplicationReply.Whole(null) : reply;
+                    response = repliesBare && reply instanceof AnswerReplicationReply.Whole
+                            ? new AnswerReplicationReply.Whole(null)
+                            : reply;
                 case AnswerReplicaEffect.Drop() -> {
                     assertTrue(
                             FAILED.equals(text.end()) || all.stream().anyMatch(each -> each.repliesBare),

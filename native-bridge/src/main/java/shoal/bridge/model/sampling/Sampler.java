@@ -112,7 +112,11 @@ public final class Sampler {
         int best = blocks.best();
         float[] changed = changed(logits, history);
         Choice choice = choose(
-                changed == logits ? blocks : new LogitBlockMaxima(changed, threads), position, state, Draw.TOKEN, Draw.XTC);
+                changed == logits ? blocks : new LogitBlockMaxima(changed, threads),
+                position,
+                state,
+                Draw.TOKEN,
+                Draw.XTC);
         if (grammar != null) {
             grammar.goTo(history.toArray(), history.promptSize());
             if (choice.id() < 0 || !grammar.allows(choice.id())) {
@@ -130,7 +134,11 @@ public final class Sampler {
                             "no token of this vocabulary fits the grammar behind the text so far; change the grammar");
                 }
                 choice = choose(
-                        new LogitBlockMaxima(changed, threads), position, state, Draw.TOKEN_IN_GRAMMAR, Draw.XTC_IN_GRAMMAR);
+                        new LogitBlockMaxima(changed, threads),
+                        position,
+                        state,
+                        Draw.TOKEN_IN_GRAMMAR,
+                        Draw.XTC_IN_GRAMMAR);
             }
         }
         if (choice.id() < 0) {

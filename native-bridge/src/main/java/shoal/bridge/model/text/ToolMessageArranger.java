@@ -85,7 +85,8 @@ final class ToolMessageArranger {
                         .add(result));
         List<Map<String, @Nullable Object>> turns = new ArrayList<>();
         for (Object call : calls) {
-            Map<String, @Nullable Object> single = turns.isEmpty() ? message : ChatTemplateProbe.message("assistant", "");
+            Map<String, @Nullable Object> single =
+                    turns.isEmpty() ? message : ChatTemplateProbe.message("assistant", "");
             single.put("tool_calls", Collections.singletonList(call));
             turns.add(single);
             var own = call instanceof Map<?, ?> fields ? waiting.get(String.valueOf(fields.get("id"))) : null;

@@ -246,7 +246,8 @@ class ClientMessagesTest {
                 List.of(), 3, Map.of("tokenizer.chat_template", "plain", "tokenizer.chat_template.tool_use", toolUse)));
         List<?> messages = List.of(user("Hi"));
         assertEquals(
-                "probe", with.apply("{{ tools[0].function.name }}").prompt(messages, ChatTemplateProbe.TOOLS, Map.of()));
+                "probe",
+                with.apply("{{ tools[0].function.name }}").prompt(messages, ChatTemplateProbe.TOOLS, Map.of()));
         assertEquals("plain", with.apply("{% broken").prompt(messages, List.of(), Map.of()));
     }
 

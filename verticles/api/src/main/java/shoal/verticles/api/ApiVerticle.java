@@ -24,18 +24,18 @@ import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.entrance.Entrance;
 import shoal.verticles.api.generation.GenerationService;
-import shoal.verticles.api.http.OriginPolicy;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.FailureHandler;
+import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.KeepAliveTimer;
-import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.RequestBurstPacer;
-import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RoutePermissions;
-import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.api.kept.KeptAnswerPermissions;
 import shoal.verticles.api.kept.KeptAnswerRoutes;
 import shoal.verticles.api.llamacpp.LlamaCppRoutes;
@@ -50,21 +50,21 @@ import shoal.verticles.api.page.PeopleRoutes;
 import shoal.verticles.api.page.SwarmFeed;
 import shoal.verticles.api.requests.InFlightRequests;
 import shoal.verticles.api.requests.RequestAdminRoutes;
-import shoal.verticles.api.routing.TokenQuotaMeter;
-import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.OnDemandModelLoader;
-import shoal.verticles.api.routing.LocalJobSubmitter;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.api.routing.CoordinatorProxyClient;
 import shoal.verticles.api.routing.CoordinatorProxyServer;
+import shoal.verticles.api.routing.LocalJobSubmitter;
+import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.api.routing.OnDemandModelLoader;
 import shoal.verticles.api.routing.RequestQueues;
+import shoal.verticles.api.routing.TokenQuotaMeter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.trace.Tracer;
@@ -98,7 +98,8 @@ public final class ApiVerticle extends VerticleBase {
     private int port;
 
     /** @param key that clients must send, or null if any client may ask */
-    public ApiVerticle(Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, @Nullable String key) {
+    public ApiVerticle(
+            Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, @Nullable String key) {
         this(environment, endpoint, bus, profile, key, KeepAliveTimer.INTERVAL);
     }
 
@@ -224,7 +225,11 @@ public final class ApiVerticle extends VerticleBase {
         return mounted;
     }
 
-    private Router routes(CoordinatorProxyServer inner, LocalJobSubmitter own, ApiMetrics metrics, AnonymousConnectionLimiter visitors) {
+    private Router routes(
+            CoordinatorProxyServer inner,
+            LocalJobSubmitter own,
+            ApiMetrics metrics,
+            AnonymousConnectionLimiter visitors) {
         var access = new OriginPolicy(settings, entrance);
         var keys = new ApiKeyAuthenticator(environment.localSecret(), access, key, people);
 
@@ -244,7 +249,13 @@ public final class ApiVerticle extends VerticleBase {
         var generator = new GenerationService(vertx, bodies, models, metrics, keepAlive);
         var openAi = new OpenAiRoutes(models, generator);
         var kept = new KeptAnswerRoutes(
-                endpoint, profile.cluster().name(), openAi, bodies, metrics, tracer, new KeptAnswerPermissions(book, people));
+                endpoint,
+                profile.cluster().name(),
+                openAi,
+                bodies,
+                metrics,
+                tracer,
+                new KeptAnswerPermissions(book, people));
         atStop.add(kept::close);
         if (people != null) {
             atStop.add(people.onChange(() -> context.runOnContext(_ -> {

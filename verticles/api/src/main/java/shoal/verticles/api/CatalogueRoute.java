@@ -9,9 +9,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.forecast.PlacementForecast;
-import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.ModelRecommendation;
+import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.node.ArrayNode;
@@ -19,7 +19,8 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** The short names that can be pulled: first those that fit this swarm, and the smallest first. One event loop. */
 final class CatalogueRoute {
-    private record Offer(ModelCatalogue.Entry entry, @Nullable PlacementForecast forecast) {}
+    private record Offer(
+            ModelCatalogue.Entry entry, @Nullable PlacementForecast forecast) {}
 
     private final Vertx vertx;
     private final CommandBus bus;
@@ -57,7 +58,9 @@ final class CatalogueRoute {
         ObjectNode json = JsonResponses.object();
         ArrayNode models = json.putArray("models");
         if (swarm != null) {
-            ModelRecommendation.of(swarm).stream().map(ModelRecommendation::toJson).forEach(json.putArray("picks")::add);
+            ModelRecommendation.of(swarm).stream()
+                    .map(ModelRecommendation::toJson)
+                    .forEach(json.putArray("picks")::add);
         }
         ModelCatalogue.entries().stream()
                 .map(entry -> new Offer(entry, swarm == null ? null : swarm.forecast(ModelRequirements.of(entry))))

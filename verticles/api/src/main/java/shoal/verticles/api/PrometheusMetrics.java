@@ -34,7 +34,11 @@ final class PrometheusMetrics {
         stages(text, work, "shoal_stage_tokens_total", StatusMessage.StageWork::tokens);
         head(text, "shoal_stage_batches_total", "counter", "Micro-batches that a stage has computed");
         stages(text, work, "shoal_stage_batches_total", StatusMessage.StageWork::batches);
-        head(text, "shoal_section_positions_total", "counter", "Positions that a node has prefilled with others, each layer counted");
+        head(
+                text,
+                "shoal_section_positions_total",
+                "counter",
+                "Positions that a node has prefilled with others, each layer counted");
         for (StatusMessage.ModelWork model : work.models()) {
             model.sectionPositions()
                     .forEach((node, positions) -> line(
@@ -73,14 +77,24 @@ final class PrometheusMetrics {
         }
         head(text, "shoal_nodes", "gauge", "Nodes that this coordinator is in touch with");
         work.nodes().forEach((state, count) -> line(text, "shoal_nodes{state=\"%s\"} %d", state, count));
-        load(text, work, "shoal_generations_queued", "Generations that wait to be admitted", StatusMessage.ModelLoad::queued);
+        load(
+                text,
+                work,
+                "shoal_generations_queued",
+                "Generations that wait to be admitted",
+                StatusMessage.ModelLoad::queued);
         load(
                 text,
                 work,
                 "shoal_kv_cache_pages_used",
                 "KV cache pages in use, with those of the prefix cache",
                 StatusMessage.ModelLoad::pagesUsed);
-        load(text, work, "shoal_kv_cache_pages", "KV cache pages of the smallest stage", StatusMessage.ModelLoad::pages);
+        load(
+                text,
+                work,
+                "shoal_kv_cache_pages",
+                "KV cache pages of the smallest stage",
+                StatusMessage.ModelLoad::pages);
         load(
                 text,
                 work,
@@ -96,7 +110,11 @@ final class PrometheusMetrics {
     }
 
     private static void load(
-            StringBuilder text, StatusMessage.Work work, String metric, String help, Function<StatusMessage.ModelLoad, Object> value) {
+            StringBuilder text,
+            StatusMessage.Work work,
+            String metric,
+            String help,
+            Function<StatusMessage.ModelLoad, Object> value) {
         head(text, metric, metric.endsWith("_total") ? "counter" : "gauge", help);
         models(text, work, metric, model -> value.apply(model.load()));
     }
@@ -125,7 +143,11 @@ final class PrometheusMetrics {
     }
 
     private static void experts(
-            StringBuilder text, StatusMessage.Work work, String name, String help, Function<ExpertCounts, Object> value) {
+            StringBuilder text,
+            StatusMessage.Work work,
+            String name,
+            String help,
+            Function<ExpertCounts, Object> value) {
         String metric = "shoal_expert_" + name;
         if (work.models().stream()
                 .flatMap(model -> model.stages().stream())
@@ -260,16 +282,23 @@ final class PrometheusMetrics {
     }
 
     private static void models(
-            StringBuilder text, StatusMessage.Work work, String metric, Function<StatusMessage.ModelWork, Object> value) {
+            StringBuilder text,
+            StatusMessage.Work work,
+            String metric,
+            Function<StatusMessage.ModelWork, Object> value) {
         for (StatusMessage.ModelWork model : work.models()) {
             line(text, "%s{model=\"%s\"} %s", metric, escaped(model.model()), value.apply(model));
         }
     }
 
     private static void stages(
-            StringBuilder text, StatusMessage.Work work, String metric, Function<StatusMessage.StageWork, Object> value) {
+            StringBuilder text,
+            StatusMessage.Work work,
+            String metric,
+            Function<StatusMessage.StageWork, Object> value) {
         for (StatusMessage.ModelWork model : work.models()) {
-            for (List<StatusMessage.StageWork> pipeline : Stream.concat(Stream.of(model.stages()), model.replicas().stream())
+            for (List<StatusMessage.StageWork> pipeline : Stream.concat(
+                            Stream.of(model.stages()), model.replicas().stream())
                     .toList()) {
                 int number = 0;
                 for (StatusMessage.StageWork stage : pipeline) {

@@ -18,9 +18,9 @@ import shoal.codec.residency.ModelState;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodyParser;
-import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.BusAddresses;
@@ -81,7 +81,8 @@ record StatusRoutes(
                                 request,
                                 200,
                                 withCoordinator(
-                                        withPrompts(ClusterInfoRoutes.nodes(state, models.clusterView()), state, request),
+                                        withPrompts(
+                                                ClusterInfoRoutes.nodes(state, models.clusterView()), state, request),
                                         state.leads() ? models.proxy().own() : null))));
     }
 
@@ -163,7 +164,8 @@ record StatusRoutes(
                 here -> bodies.read(request)
                         .compose(body -> here.ask(
                                 BusAddresses.PROOF,
-                                ClusterInfoRoutes.askProof(body, models.clusterView().user(request))))
+                                ClusterInfoRoutes.askProof(
+                                        body, models.clusterView().user(request))))
                         .onSuccess(proof -> JsonResponses.write(request, 200, ClusterInfoRoutes.proof(proof))));
     }
 
@@ -227,8 +229,9 @@ record StatusRoutes(
         Future.all(bus.coordinators().stream()
                         .map(each -> each.ask(BusAddresses.WORK, new StatusMessage.AskWork()))
                         .toList())
-                .map(all ->
-                        all.<StatusMessage.Work>list().stream().reduce(StatusMessage.Work::and).orElse(StatusMessage.Work.NONE))
+                .map(all -> all.<StatusMessage.Work>list().stream()
+                        .reduce(StatusMessage.Work::and)
+                        .orElse(StatusMessage.Work.NONE))
                 .onFailure(request::fail)
                 .onSuccess(work -> request.response()
                         .putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

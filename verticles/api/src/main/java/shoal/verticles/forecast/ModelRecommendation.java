@@ -72,7 +72,8 @@ public record ModelRecommendation(
                                 .orElse(null)));
     }
 
-    private static Optional<ModelRecommendation> ablest(List<ModelRecommendation> fitting, Purpose purpose, double tokensPerSecond) {
+    private static Optional<ModelRecommendation> ablest(
+            List<ModelRecommendation> fitting, Purpose purpose, double tokensPerSecond) {
         return fitting.stream()
                 .filter(pick -> pick.context >= purpose.wantedContext
                         && (pick.writing() == 0 || pick.writing() >= tokensPerSecond))

@@ -71,8 +71,8 @@ public record ModelRequirements(
     /** The longest context, up to so many tokens, that machines with these bytes hold together; 0 if they do not hold the model. */
     public int longestContext(List<Long> memoryBytes, int most) {
         List<PlacementPlanner.Candidate> machines = IntStream.range(0, memoryBytes.size())
-                .mapToObj(i ->
-                        new PlacementPlanner.Candidate(PlacementForecast.id("machine " + i), memoryBytes.get(i), Set.of(), null))
+                .mapToObj(i -> new PlacementPlanner.Candidate(
+                        PlacementForecast.id("machine " + i), memoryBytes.get(i), Set.of(), null))
                 .toList();
         return Fitting.dense(List.of(new Fitting.Cut(
                         parts,

@@ -50,7 +50,8 @@ public record PlacementForecast(List<String> machines, long missingBytes, int sh
             fit = Fitting.dense(List.of(new Fitting.Cut(model.parts(), question)))
                     .place();
         } catch (PlacementPlanner.NoPlacementException refusal) {
-            return new PlacementForecast(List.of(), machines.isEmpty() ? model.memoryBytes() : refusal.missingBytes(), 0, 0);
+            return new PlacementForecast(
+                    List.of(), machines.isEmpty() ? model.memoryBytes() : refusal.missingBytes(), 0, 0);
         }
         int shortContext = fit.context() < model.costs().positions() ? fit.context() : 0;
         if (shortContext > 0 && model.isEstimate()) {

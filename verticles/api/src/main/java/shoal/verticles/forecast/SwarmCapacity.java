@@ -60,7 +60,10 @@ public record SwarmCapacity(List<MachineCapacity> machines, List<String> absent)
                 ? ModelRequirements.of(model)
                         .withCache(own.bytesPerToken())
                         .longestContext(
-                                machines.stream().map(MachineCapacity::memoryBytes).toList(), own.tokens())
+                                machines.stream()
+                                        .map(MachineCapacity::memoryBytes)
+                                        .toList(),
+                                own.tokens())
                 : 0;
     }
 }

@@ -39,13 +39,13 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
-import shoal.verticles.api.http.OriginPolicy;
+import shoal.verticles.api.http.AnonymousConnectionLimiter;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.FailureHandler;
-import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.RoutePermissions;
-import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -87,7 +87,8 @@ final class ApiVerticleTest {
                         "test",
                         QuicEndpoint.PROTOCOL)));
         var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
-        FixedClusterState.answer(bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
+        FixedClusterState.answer(
+                bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started.complete(BusAddresses.generation(start.id()));
             return Future.succeededFuture(
@@ -164,7 +165,8 @@ final class ApiVerticleTest {
         Router router = Router.router(vertx);
         new RoutePermissions(
                         Environment.ofProcess().localSecret(),
-                        new ApiKeyAuthenticator(Environment.ofProcess().localSecret(), new OriginPolicy(settings), null, null),
+                        new ApiKeyAuthenticator(
+                                Environment.ofProcess().localSecret(), new OriginPolicy(settings), null, null),
                         new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE),
                         settings)
                 .guard(router);
@@ -222,8 +224,8 @@ final class ApiVerticleTest {
         /api/chat            | '  '         | /error
         """)
     void aSilentStreamIsKeptAliveAndBreaksInItsOwnForm(String path, String sign, String error) throws Exception {
-        String body =
-                afterSilence(path, "\"stream\": true", sign, new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
+        String body = afterSilence(
+                path, "\"stream\": true", sign, new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
         String last = body.lines().filter(line -> line.contains("{")).toList().getLast();
         assertEquals(
                 "gone",
@@ -260,14 +262,18 @@ final class ApiVerticleTest {
     @Test
     void aPaddedAnswerStillTellsItsError() throws Exception {
         String body = afterSilence(
-                "/v1/messages", "\"stream\": false", "\n", new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
+                "/v1/messages",
+                "\"stream\": false",
+                "\n",
+                new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
         assertEquals(
                 "api_error",
                 JsonMapper.shared().readTree(body).at("/error/type").asString());
     }
 
     /** Reads until the sign of life, lets the generation end, and returns the whole body. */
-    private String afterSilence(String path, String fields, String sign, JobMessage.GenerationEvent end) throws Exception {
+    private String afterSilence(String path, String fields, String sign, JobMessage.GenerationEvent end)
+            throws Exception {
         String body = """
             {"prompt": "a", "input": "a", "messages": [{"role": "user", "content": "a"}],""" + fields + "}";
         HttpRequest request = HttpRequest.newBuilder(URI.create(url).resolve(path))

@@ -192,7 +192,8 @@ final class ClientFormsTest {
         """)
     void onlyAllowedToolsAreOffered(String route, String choice) {
         String tools = ",'tools':[{'type':'function','name':'f'},{'type':'function','name':'g'}]";
-        JobMessage.Prompt.Chat chat = ask(route, ASKED, tools + ",'tool_choice':{'type':'allowed_tools'," + choice + "}")
+        JobMessage.Prompt.Chat chat = ask(
+                        route, ASKED, tools + ",'tool_choice':{'type':'allowed_tools'," + choice + "}")
                 .chat();
         assertEquals(List.of("g"), JsonMapper.shared().valueToTree(chat.tools()).findValuesAsString("name"));
         assertEquals(new ToolChoice(ToolChoice.Mode.REQUIRED, null, true), chat.toolChoice());
@@ -252,8 +253,8 @@ final class ClientFormsTest {
 
     @Test
     void minusOneTurnsTopKOff() {
-        var start =
-                (JobMessage.StartGeneration) ask(CHAT, ASKED, ",'top_k':-1").asked().getFirst();
+        var start = (JobMessage.StartGeneration)
+                ask(CHAT, ASKED, ",'top_k':-1").asked().getFirst();
         assertEquals(0, start.chosen().applyTo(start.sampling()).topK());
     }
 

@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
+import shoal.verticles.api.http.ClasspathResources;
 import shoal.verticles.api.http.FieldSupportTable;
 import shoal.verticles.api.http.FieldSupportTable.Verdict;
-import shoal.verticles.api.http.ClasspathResources;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -75,10 +75,12 @@ final class FieldTableTest {
     }
 
     private static List<ObjectNode> examples(String route, String place) {
-        Map<String, FieldSupportTable.Entry> entries = FieldSupportTable.of(route).places().get(place);
+        Map<String, FieldSupportTable.Entry> entries =
+                FieldSupportTable.of(route).places().get(place);
         List<ObjectNode> found = new ArrayList<>();
         boolean applies = false;
-        for (String line : ClasspathResources.text("api/field-examples.txt").lines().toList()) {
+        for (String line :
+                ClasspathResources.text("api/field-examples.txt").lines().toList()) {
             if (line.startsWith("[")) {
                 applies = (route + " " + place).matches(line.substring(1, line.length() - 1));
             } else if (applies && line.startsWith("{")) {
@@ -123,7 +125,8 @@ final class FieldTableTest {
     @ParameterizedTest
     @MethodSource("routes")
     void whatIsHonouredChangesTheRequestOrTheReply(String route) {
-        Map<String, Map<String, FieldSupportTable.Entry>> places = FieldSupportTable.of(route).places();
+        Map<String, Map<String, FieldSupportTable.Entry>> places =
+                FieldSupportTable.of(route).places();
         Set<String> unproven = new TreeSet<>();
         places.forEach((place, entries) -> entries.forEach((name, entry) -> {
             if (entry.verdict() == Verdict.HONOURED && !ELSEWHERE.contains(place + " " + name)) {

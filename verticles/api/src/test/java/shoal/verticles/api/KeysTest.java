@@ -26,8 +26,8 @@ import shoal.codec.member.Charter;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.SwarmStore;
 
 /** Who gets through the real HTTP server. A proxy's header stands for another machine. */

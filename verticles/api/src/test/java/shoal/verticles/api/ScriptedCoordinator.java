@@ -78,7 +78,8 @@ final class ScriptedCoordinator implements AutoCloseable {
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
         var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 1, 512, "template", List.of("completion", "embedding", "rerank"));
-        FixedClusterState.answer(bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
+        FixedClusterState.answer(
+                bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, this::generate);
         bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new JobMessage.InJournal(null)));
         bus.answerLocally(BusAddresses.TOKENIZE, wish -> {

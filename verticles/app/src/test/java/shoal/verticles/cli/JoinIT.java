@@ -1,7 +1,5 @@
 package shoal.verticles.cli;
 
-import java.util.regex.Pattern;
-import java.util.concurrent.TimeUnit;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.cli.Endings.assertEnds;
@@ -10,6 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -111,14 +111,17 @@ final class JoinIT {
                             "(?s).*attic +serving +layers \\d.*attic +\\w{8} +standby(, copy \\d+ %)? +this machine.*attic – kitchen +direct .*"),
                     status);
 
-            try (var orders = new AdminClient(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
+            try (var orders =
+                    new AdminClient(Environment.ofProcess(), kitchen.home.resolve("models_cache/up"), "a test")) {
                 orders.give(new Order.Status());
                 // One answer takes less than a second, and some must still run at the removal.
                 Streams.UnderWay answers = atKitchen.begin(32);
                 assertTrue(answers.heard().tryAcquire(2, TimeUnit.MINUTES), "no answer begins");
                 orders.give(new Order.Remove("attic"));
                 assertEquals(expected, answers.texts().subList(0, 2));
-                List<JsonNode> runs = answers.told().stream().map(told -> told.last().path("shoal")).toList();
+                List<JsonNode> runs = answers.told().stream()
+                        .map(told -> told.last().path("shoal"))
+                        .toList();
                 assertTrue(runs.stream().allMatch(run -> run.path("exact").asBoolean()), runs::toString);
                 assertTrue(runs.stream().anyMatch(run -> run.path("recoveries").asInt() > 0), runs::toString);
                 assertTrue(

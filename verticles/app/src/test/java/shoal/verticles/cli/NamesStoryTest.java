@@ -166,7 +166,8 @@ final class NamesStoryTest {
         ann.command("run", "model.gguf", "Once", "--tokens", "1");
 
         ann.command("leave");
-        Testbed.await(() -> !AdminClient.isRunning(directory.resolve("ann/.shoal/up")), () -> "ann's Shoal has not ended");
+        Testbed.await(
+                () -> !AdminClient.isRunning(directory.resolve("ann/.shoal/up")), () -> "ann's Shoal has not ended");
         String club = Computer.code(said(testbed.on("club"), "up", "-d", "--name", "club"));
         String joined = said(ann, "join", club, "-d");
 

@@ -158,10 +158,14 @@ final class OpenPortsIT {
         List<Endpoint> members = owner.connect(door).await().welcome().busMembers();
         owner.close().await();
         assertFalse(members.isEmpty());
-        var settings = new ClusteredEventBus.Settings(Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null);
+        var settings = new ClusteredEventBus.Settings(
+                Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null);
         assertThrows(
                 IllegalStateException.class,
-                () -> ClusteredEventBus.join(new VertxOptions(), settings).await().leave().await());
+                () -> ClusteredEventBus.join(new VertxOptions(), settings)
+                        .await()
+                        .leave()
+                        .await());
     }
 
     /** The strangers have the member's address. Half of them send all that they can; the others are idle, with or without a hello. */
@@ -235,7 +239,9 @@ final class OpenPortsIT {
                 .redirectErrorStream(true)
                 .start();
         List<String> classes = histogram.inputReader().lines().toList();
-        assertTrue(classes.stream().anyMatch(line -> line.endsWith(".quic.UnauthenticatedConnections")), classes::toString);
+        assertTrue(
+                classes.stream().anyMatch(line -> line.endsWith(".quic.UnauthenticatedConnections")),
+                classes::toString);
         return classes.stream()
                 .filter(line -> line.endsWith(".quic.UnauthenticatedConnections$Stranger"))
                 .mapToLong(line -> Long.parseLong(line.strip().split(" +")[1]))

@@ -74,9 +74,11 @@ final class ParallelPrefillIT {
     /** By node, in its stages and its sections, each layer counted. */
     private static Map<String, Long> positions(Computer coordinator) {
         var positions = new HashMap<String, Long>();
-        Matcher line = POSITIONS.matcher(coordinator.request("GET", "/metrics", "").body());
+        Matcher line =
+                POSITIONS.matcher(coordinator.request("GET", "/metrics", "").body());
         while (line.find()) {
-            int layers = line.group(2) == null ? 1 : LayerRange.parse(line.group(2)).count();
+            int layers =
+                    line.group(2) == null ? 1 : LayerRange.parse(line.group(2)).count();
             positions.merge(line.group(1), layers * Long.parseLong(line.group(3)), Long::sum);
         }
         return positions;

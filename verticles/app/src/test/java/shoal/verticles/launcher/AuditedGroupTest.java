@@ -30,8 +30,8 @@ import shoal.verticles.client.GenerateClient;
 import shoal.verticles.config.JsonText;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.proof.ProofJson;
-import shoal.verticles.store.Rot;
 import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.store.Rot;
 import tools.jackson.databind.JsonNode;
 
 /** A real group of a leader and a helper, under audits. One of the two computes from a damaged file. */

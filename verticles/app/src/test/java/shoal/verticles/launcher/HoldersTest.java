@@ -90,7 +90,8 @@ class HoldersTest {
     }
 
     /** Waits until a node tells something of its experts that passes the test. */
-    private StageMessage.ExpertsPaged await(String node, Predicate<StageMessage.ExpertsPaged> test) throws InterruptedException {
+    private StageMessage.ExpertsPaged await(String node, Predicate<StageMessage.ExpertsPaged> test)
+            throws InterruptedException {
         var found = new LinkedBlockingQueue<StageMessage.ExpertsPaged>();
         var listener = swarm.running(node)
                 .bus()
@@ -130,7 +131,8 @@ class HoldersTest {
                 .bus()
                 .ask(
                         BusAddresses.FETCH,
-                        new TransferMessage.FetchFile(fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
+                        new TransferMessage.FetchFile(
+                                fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
                 .await();
         try (ModelFile model = ModelFile.open(MIXTURE);
                 FileChannel file = FileChannel.open(fileOf("liar").path(), StandardOpenOption.WRITE)) {

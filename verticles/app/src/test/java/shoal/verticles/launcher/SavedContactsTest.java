@@ -111,7 +111,6 @@ class SavedContactsTest {
         all.add(process);
         process.start();
         return new Started(
-                process,
-                PidFile.read(directory.resolve(store)).orElseThrow().quic());
+                process, PidFile.read(directory.resolve(store)).orElseThrow().quic());
     }
 }

@@ -20,9 +20,9 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SharedTensor;
 import shoal.verticles.progress.Progress;
-import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.HttpRangeReader;
 import shoal.verticles.web.HttpDownloadResponse;
+import shoal.verticles.web.HttpRangeReader;
+import shoal.verticles.web.PermanentFailureException;
 
 /**
  * Builds a newer GGUF file from an older one and range requests. The hub lists only the hash of a whole file, so a sample decides

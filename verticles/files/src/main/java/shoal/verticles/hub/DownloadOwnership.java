@@ -110,7 +110,8 @@ public final class DownloadOwnership {
     private Set<Path> claimed(@Nullable Path own) throws IOException {
         var claimed = new HashSet<Path>();
         List<Path> lists = registers().stream()
-                .flatMap(register -> ExternalModelFolders.names(register).stream().map(register::resolve))
+                .flatMap(register ->
+                        ExternalModelFolders.names(register).stream().map(register::resolve))
                 .map(note -> Path.of(ExternalModelFolders.text(note)))
                 .distinct()
                 .toList();
@@ -188,7 +189,8 @@ public final class DownloadOwnership {
     /** What Shoal has downloaded to make this file; nothing if it is no conversion. */
     public Set<Path> sourcesOf(Path file) throws IOException {
         var sources = new HashSet<Path>();
-        String noted = isConversion(file) ? ExternalModelFolders.text(file.resolveSibling(ConversionCache.SOURCE_NOTE)) : "";
+        String noted =
+                isConversion(file) ? ExternalModelFolders.text(file.resolveSibling(ConversionCache.SOURCE_NOTE)) : "";
         for (String name : noted.isEmpty() ? List.<String>of() : ExternalModelFolders.filesBelow(Path.of(noted))) {
             Path source = Path.of(noted, name).toRealPath();
             if (!GgufFileSelector.isGguf(name) && ModelConverter.mayRead(name) && isOwn(source)) {

@@ -50,7 +50,9 @@ public final class ExternalModelScanner {
 
     /** The {@link #files} of this process' user, or none if the profile says so. */
     public static Supplier<List<Path>> allowedBy(Environment environment, Profile profile) {
-        return profile.store().otherPrograms() ? () -> new ExternalModelScanner(environment.variables()).files() : List::of;
+        return profile.store().otherPrograms()
+                ? () -> new ExternalModelScanner(environment.variables()).files()
+                : List::of;
     }
 
     /** All GGUF files. */
@@ -120,7 +122,8 @@ public final class ExternalModelScanner {
         Set<String> all = Set.copyOf(paths);
         var models = new ArrayList<ExternalModel>();
         for (String path : paths) {
-            if (GgufFileSelector.isGguf(path) && GgufFileSelector.firstPart(path).equals(path)) {
+            if (GgufFileSelector.isGguf(path)
+                    && GgufFileSelector.firstPart(path).equals(path)) {
                 List<String> parts = SplitSet.joinedName(path) == null ? List.of(path) : SplitSet.fileNames(path);
                 if (all.containsAll(parts)) {
                     models.add(new ExternalModel(

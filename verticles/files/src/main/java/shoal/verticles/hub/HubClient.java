@@ -17,13 +17,13 @@ import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.web.FileRepair;
-import shoal.verticles.web.HttpStatusException;
-import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.HttpRangeReader;
-import shoal.verticles.web.ResumableDownload;
-import shoal.verticles.web.RetryPolicy;
 import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpDownloadResponse;
+import shoal.verticles.web.HttpRangeReader;
+import shoal.verticles.web.HttpStatusException;
+import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.ResumableDownload;
+import shoal.verticles.web.RetryPolicy;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -183,7 +183,8 @@ final class HubClient {
                 try (HttpDownloadResponse response = web.get(source, Map.of(), settings.listTimeout())) {
                     JsonNode json = JsonMapper.shared().readTree(response.body().readNBytes(MAX_JSON_BYTES));
                     Matcher next = NEXT_PAGE.matcher(response.header("Link"));
-                    return new Page(json, next.find() ? HttpDownloadClient.follow(response.address(), next.group(1)) : null);
+                    return new Page(
+                            json, next.find() ? HttpDownloadClient.follow(response.address(), next.group(1)) : null);
                 } catch (IOException failure) {
                     retries.awaitNext(failure);
                 }

@@ -75,7 +75,8 @@ final class HubRevisionResolver {
     private <T> T at(String commit, List<HubFile> files, @Nullable HubClient client, ModelFileSource.Use<T> use)
             throws IOException {
         return use.of(
-                new HubSnapshot(address, cache, commit, files, client, new ExternalFileReuse(settings, listener), listener),
+                new HubSnapshot(
+                        address, cache, commit, files, client, new ExternalFileReuse(settings, listener), listener),
                 address.path(),
                 address.tag());
     }

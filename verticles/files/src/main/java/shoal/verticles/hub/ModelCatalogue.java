@@ -30,7 +30,8 @@ public final class ModelCatalogue {
 
     private static final Pattern SHORT_NAME =
             Pattern.compile("[a-z][\\w.-]{0,63}(:[\\w.-]{0,63})?(?<!\\.gguf|\\.safetensors)");
-    private static final List<Entry> ENTRIES = rows(false).map(ModelCatalogue::entry).toList();
+    private static final List<Entry> ENTRIES =
+            rows(false).map(ModelCatalogue::entry).toList();
 
     /** Each request is compared with every entry, on an event loop. */
     private static final Map<String, String> MODEL_OF_SOURCE = new ConcurrentHashMap<>();
@@ -252,7 +253,8 @@ public final class ModelCatalogue {
     }
 
     private static Stream<String[]> rows(String table) {
-        try (InputStream in = Objects.requireNonNull(ModelCatalogue.class.getResourceAsStream("/hub/" + table + ".txt"))) {
+        try (InputStream in =
+                Objects.requireNonNull(ModelCatalogue.class.getResourceAsStream("/hub/" + table + ".txt"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .filter(line -> !line.isBlank() && !line.startsWith("#"))

@@ -70,7 +70,10 @@ public final class ModelResolver {
     }
 
     private ModelResolver(
-            HubSettings settings, ResolveListener listener, RetryPolicy.Sleeper sleeper, @Nullable Path workingDirectory) {
+            HubSettings settings,
+            ResolveListener listener,
+            RetryPolicy.Sleeper sleeper,
+            @Nullable Path workingDirectory) {
         this.settings = settings;
         this.listener = listener;
         this.sleeper = sleeper;
@@ -185,7 +188,9 @@ public final class ModelResolver {
         }
         boolean mayBeOnHub = local == null && !isTaggedFolder(name) && (listed == null || name.startsWith("hf.co/"));
         List<Path> beside = projectorsBeside(model);
-        if (!beside.isEmpty() || !mayBeOnHub || HubAddress.parse(ModelCatalogue.expand(name), settings.endpoint()) == null) {
+        if (!beside.isEmpty()
+                || !mayBeOnHub
+                || HubAddress.parse(ModelCatalogue.expand(name), settings.endpoint()) == null) {
             return beside;
         }
         return locate(name, (source, _, _) -> {
@@ -205,7 +210,8 @@ public final class ModelResolver {
         }
         return locate(name, (source, path, tag) -> {
             ModelSubfolder folder = ModelSubfolder.at(source, path);
-            List<String> ofTrainer = GgufFileSelector.isGguf(path) ? List.of() : AdapterConverter.filesAmong(folder.paths());
+            List<String> ofTrainer =
+                    GgufFileSelector.isGguf(path) ? List.of() : AdapterConverter.filesAmong(folder.paths());
             if (!ofTrainer.isEmpty()) {
                 folder.fetch(ofTrainer, new DiskSpaceCheck());
                 return folder.location();
@@ -224,8 +230,9 @@ public final class ModelResolver {
     /** The smallest draft file that is published with a model, or lies beside it; null if there is none. Nothing is downloaded. */
     public @Nullable DraftFile draftFile(String model) throws IOException {
         Path local = existing(model);
-        HubAddress address =
-                local == null && isOnHub(model) ? HubAddress.parse(ModelCatalogue.expand(model), settings.endpoint()) : null;
+        HubAddress address = local == null && isOnHub(model)
+                ? HubAddress.parse(ModelCatalogue.expand(model), settings.endpoint())
+                : null;
         if (local == null && address == null) {
             return null;
         }
@@ -254,13 +261,18 @@ public final class ModelResolver {
     /** Those in a model's folder, or in the one above a folder that is named after a quantisation. */
     public static List<Path> projectorsBeside(Path model) {
         Path own = Objects.requireNonNull(model.toAbsolutePath().getParent());
-        boolean alone = new GgufFileSelector(ExternalModelFolders.names(own)).matching("").size() <= 1;
+        boolean alone = new GgufFileSelector(ExternalModelFolders.names(own))
+                        .matching("")
+                        .size()
+                <= 1;
         return Stream.concat(
                         Stream.of(own),
                         Stream.ofNullable(
-                                GgufFileSelector.isQuantisation(String.valueOf(own.getFileName())) ? own.getParent() : null))
-                .flatMap(folder ->
-                        ProjectorNames.candidates(
+                                GgufFileSelector.isQuantisation(String.valueOf(own.getFileName()))
+                                        ? own.getParent()
+                                        : null))
+                .flatMap(
+                        folder -> ProjectorNames.candidates(
                                         String.valueOf(model.getFileName()), ExternalModelFolders.names(folder), alone)
                                 .stream()
                                 .map(folder::resolve))
@@ -283,8 +295,9 @@ public final class ModelResolver {
 
     /** A swarm calls a model by its file's name, which for a blob would be a hash. */
     private Path named(ExternalModel blob) {
-        String name =
-                GgufFileSelector.fileName(blob.name()).replaceFirst(":latest$", "").replace(':', '-') + ".gguf";
+        String name = GgufFileSelector.fileName(blob.name())
+                        .replaceFirst(":latest$", "")
+                        .replace(':', '-') + ".gguf";
         return new ExternalFileReuse(settings, listener).named(new TreeMap<>(Map.of(name, blob.path())));
     }
 
@@ -321,7 +334,10 @@ public final class ModelResolver {
                     + " is a file, not a folder of safetensors. 'shoal quantize' gives a GGUF file another type.");
         }
         return use.of(
-                LocalModelFolder.of(Objects.requireNonNull(local.toAbsolutePath().getParent())), "", tag);
+                LocalModelFolder.of(
+                        Objects.requireNonNull(local.toAbsolutePath().getParent())),
+                "",
+                tag);
     }
 
     private ConversionCache conversions() {
@@ -397,7 +413,9 @@ public final class ModelResolver {
             boolean isNamesake = Files.isDirectory(path)
                     && ModelCatalogue.find(name) != null
                     && !hasWeights(path)
-                    && ExternalModelFolders.names(path).stream().map(path::resolve).noneMatch(ModelResolver::hasWeights);
+                    && ExternalModelFolders.names(path).stream()
+                            .map(path::resolve)
+                            .noneMatch(ModelResolver::hasWeights);
             return name.isEmpty() || isNamesake ? null : path;
         } catch (AccessDeniedException forbidden) {
             throw forbidden;
@@ -407,7 +425,8 @@ public final class ModelResolver {
     }
 
     private static boolean hasWeights(Path folder) {
-        return ExternalModelFolders.names(folder).stream().anyMatch(file -> file.matches("(?i).*\\.(gguf|safetensors)"));
+        return ExternalModelFolders.names(folder).stream()
+                .anyMatch(file -> file.matches("(?i).*\\.(gguf|safetensors)"));
     }
 
     private static boolean isGgufFile(Path local) {

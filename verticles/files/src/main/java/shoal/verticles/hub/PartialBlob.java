@@ -11,9 +11,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.WebAddress;
 import shoal.verticles.progress.Progress;
+import shoal.verticles.web.HttpDownloadResponse;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
-import shoal.verticles.web.HttpDownloadResponse;
 
 /** The partial download of a file whose size and hash the hub has listed. */
 final class PartialBlob implements ResumableDownload.Target {

@@ -10,12 +10,12 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.WebAddress;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.identity.ResumableSha256;
-import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.HttpRangeReader;
-import shoal.verticles.web.ResumableDownload;
-import shoal.verticles.web.RetryPolicy;
 import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpDownloadResponse;
+import shoal.verticles.web.HttpRangeReader;
+import shoal.verticles.web.PermanentFailureException;
+import shoal.verticles.web.ResumableDownload;
+import shoal.verticles.web.RetryPolicy;
 
 /** One file of a {@link RemoteGgufReader}. Reads that follow each other share a request, which is made again where it breaks off. */
 final class RemoteModelFile implements AutoCloseable {
@@ -36,7 +36,8 @@ final class RemoteModelFile implements AutoCloseable {
     private long position;
     private long end;
 
-    RemoteModelFile(HubSettings settings, ModelFiles.Origin origin, RetryPolicy.Listener listener, RetryPolicy.Sleeper sleeper)
+    RemoteModelFile(
+            HubSettings settings, ModelFiles.Origin origin, RetryPolicy.Listener listener, RetryPolicy.Sleeper sleeper)
             throws IOException {
         this.listener = listener;
         this.sleeper = sleeper;

@@ -64,7 +64,9 @@ public final class TorrentModelSelector {
         Stream<String> projector = paths.stream()
                 .filter(path -> extras
                         && GgufFileSelector.isGguf(path)
-                        && GgufFileSelector.fileName(path).toLowerCase(Locale.ROOT).contains("mmproj"))
+                        && GgufFileSelector.fileName(path)
+                                .toLowerCase(Locale.ROOT)
+                                .contains("mmproj"))
                 .sorted(Comparator.comparing(
                         path -> !path.toLowerCase(Locale.ROOT).contains("-f16")))
                 .limit(1);

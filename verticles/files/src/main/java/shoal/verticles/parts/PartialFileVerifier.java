@@ -5,8 +5,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.StoredFile;
 
 /**
@@ -21,14 +21,16 @@ public final class PartialFileVerifier {
      *
      * @return the file without the pieces that were found damaged
      */
-    public static StoredFile beforeUse(ModelFileStore store, Hash256 root, TransferMessage.Part part) throws IOException {
+    public static StoredFile beforeUse(ModelFileStore store, Hash256 root, TransferMessage.Part part)
+            throws IOException {
         PieceVerifier integrity = store.integrity();
         TransferMessage.Part checked = withAllThatIsRead(part);
         while (!(part instanceof TransferMessage.Part.Metadata)) {
             StoredFile trusted = integrity.checked(root);
             RequiredPieces.Need need;
             try {
-                need = RequiredPieces.of(trusted, trusted.metainfo().isProvisional() ? new TransferMessage.Part.Whole() : checked);
+                need = RequiredPieces.of(
+                        trusted, trusted.metainfo().isProvisional() ? new TransferMessage.Part.Whole() : checked);
             } catch (MalformedException asItsHashesSay) {
                 break; // The part's reader tells what is wrong with the file.
             }
@@ -62,8 +64,14 @@ public final class PartialFileVerifier {
 
     private static boolean isWeights(TransferMessage.Part part) {
         return switch (part) {
-            case TransferMessage.Part.Layers _, TransferMessage.Part.Trunk _, TransferMessage.Part.Experts _, TransferMessage.Part.Ranges _ -> true;
-            case TransferMessage.Part.Whole _, TransferMessage.Part.Rest _, TransferMessage.Part.Header _, TransferMessage.Part.Metadata _ -> false;
+            case TransferMessage.Part.Layers _,
+                    TransferMessage.Part.Trunk _,
+                    TransferMessage.Part.Experts _,
+                    TransferMessage.Part.Ranges _ -> true;
+            case TransferMessage.Part.Whole _,
+                    TransferMessage.Part.Rest _,
+                    TransferMessage.Part.Header _,
+                    TransferMessage.Part.Metadata _ -> false;
         };
     }
 }

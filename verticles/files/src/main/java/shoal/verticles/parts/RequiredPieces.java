@@ -35,7 +35,8 @@ public final class RequiredPieces {
     public static Need of(StoredFile file, TransferMessage.Part part) throws IOException {
         Pieces pieces = file.metainfo().pieces();
         return switch (part) {
-            case TransferMessage.Part.Whole _, TransferMessage.Part.Rest _ -> new Need(Bitfield.all(pieces.count()), true);
+            case TransferMessage.Part.Whole _, TransferMessage.Part.Rest _ ->
+                new Need(Bitfield.all(pieces.count()), true);
             case TransferMessage.Part.Metadata() -> new Need(Bitfield.none(pieces.count()), true);
             case TransferMessage.Part.Ranges(var ranges) -> new Need(StoredFile.covering(pieces, ranges), true);
             case TransferMessage.Part.Header() -> ofModel(file, pieces, model -> List.of(LayerBytes.header(model)));

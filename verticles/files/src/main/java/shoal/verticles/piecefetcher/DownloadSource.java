@@ -15,10 +15,10 @@ import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.SourceClass;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
-import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PooledBuffer;
+import shoal.verticles.peer.TorrentPeer;
 
 /**
  * A peer or server that may have the file, with its connection state and open requests. It is used on the fetch's

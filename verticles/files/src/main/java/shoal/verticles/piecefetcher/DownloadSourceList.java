@@ -232,8 +232,9 @@ final class DownloadSourceList {
                 .compose(peer -> {
                     source.peer = peer;
                     boolean another = all.stream()
-                            .anyMatch(other ->
-                                    other != source && peer.id().equals(other.id) && other.state != DownloadSource.State.APART);
+                            .anyMatch(other -> other != source
+                                    && peer.id().equals(other.id)
+                                    && other.state != DownloadSource.State.APART);
                     if (another || peer.id().equals(endpoint.nodeId())) {
                         return Future.failedFuture("it is here under another address already");
                     }

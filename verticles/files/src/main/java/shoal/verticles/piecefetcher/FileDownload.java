@@ -35,16 +35,16 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.LifecycleMessage;
-import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.store.V1TorrentUpgrade;
 import shoal.verticles.store.LocalFileFinder;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.store.V1TorrentUpgrade;
 import shoal.verticles.web.HttpDownloadClient;
 
 /**
@@ -230,7 +230,8 @@ final class FileDownload implements DownloadSourceList.Listener {
     /** Another part of its file waits for its end, which comes at once if that part goes first. */
     void giveWayTo(TransferMessage.FetchFile other) {
         isAwaited = true;
-        if (other.urgency().isBefore(urgency()) || other.urgency() == urgency() && part() instanceof TransferMessage.Part.Rest) {
+        if (other.urgency().isBefore(urgency())
+                || other.urgency() == urgency() && part() instanceof TransferMessage.Part.Rest) {
             giveWay(1);
         }
     }
@@ -353,7 +354,8 @@ final class FileDownload implements DownloadSourceList.Listener {
         Metainfo known = metainfo;
         if (foreign != null && known != null) {
             foreign.end();
-            bus.tell(BusAddresses.FETCH_CLOSED, new TransferMessage.FetchClosed(known.piecesRoot(), foreign, confirmed));
+            bus.tell(
+                    BusAddresses.FETCH_CLOSED, new TransferMessage.FetchClosed(known.piecesRoot(), foreign, confirmed));
         }
         if (hold != null) { // A worker may be about to take it.
             hold.compose(root -> vertx.executeBlocking(
@@ -809,13 +811,15 @@ final class FileDownload implements DownloadSourceList.Listener {
             return new Step(RequiredPieces.of(here, new TransferMessage.Part.Whole()), here, none);
         }
         List<Path> versions = localFileFinder.otherVersions(here.metainfo());
-        RequiredPieces.Need need = versions.isEmpty() ? RequiredPieces.of(here, part()) : RequiredPieces.headerFirst(here, part());
+        RequiredPieces.Need need =
+                versions.isEmpty() ? RequiredPieces.of(here, part()) : RequiredPieces.headerFirst(here, part());
         if (here.verified().containsAll(need.pieces())) {
             return new Step(need, here, none);
         }
         StoredFile now = localFileFinder.take(here.metainfo(), need.pieces(), _ -> {});
         if (now.isWhole()
-                && !PartialFileVerifier.beforeUse(store, now.piecesRoot(), part()).isWhole()) {
+                && !PartialFileVerifier.beforeUse(store, now.piecesRoot(), part())
+                        .isWhole()) {
             return find(now); // The copy on this machine was trusted for its size and time.
         }
         if (need.isLast()) {
@@ -887,7 +891,9 @@ final class FileDownload implements DownloadSourceList.Listener {
         finishing = true;
         vertx.cancelTimer(heartbeat);
         reach(StartupMilestone.PIECES_COMPLETE, "all pieces of " + wanted.name() + " are here");
-        reach(StartupMilestone.PIECES_CHECKED, "every piece of " + wanted.name() + " has the hash that its metadata names");
+        reach(
+                StartupMilestone.PIECES_CHECKED,
+                "every piece of " + wanted.name() + " has the hash that its metadata names");
         PieceTransfer pieces = Objects.requireNonNull(transfer);
         var from = pieces.from();
         vertx.executeBlocking(() -> settle(root), false)

@@ -33,8 +33,8 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ExternalModelScanner;
+import shoal.verticles.hub.HubToken;
 import shoal.verticles.parts.PartialFileVerifier;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerNetwork;
@@ -58,7 +58,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
     private final Map<Hash256, FileDownload> running = new HashMap<>();
 
     /** The requests that have no answer yet. Two that are equal are still two. */
-    private final Map<TransferMessage.FetchFile, Promise<TransferMessage.FileFetched>> requests = new IdentityHashMap<>();
+    private final Map<TransferMessage.FetchFile, Promise<TransferMessage.FileFetched>> requests =
+            new IdentityHashMap<>();
 
     private final FileDownload.Settings settings;
     private final TransferPriorityGossip work;
@@ -204,7 +205,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
         if (answer == null) {
             return;
         }
-        if (running.get(wanted.hash()) instanceof FileDownload fetch && fetch.part().equals(wanted.part())) {
+        if (running.get(wanted.hash()) instanceof FileDownload fetch
+                && fetch.part().equals(wanted.part())) {
             fetch.lostRequest();
         }
         answer.fail(withdrawn(wanted));
@@ -279,8 +281,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
         RequiredPieces.Need need = RequiredPieces.of(file, wanted.part());
         long size = need.pieces().sizeIn(file.metainfo().pieces());
         return need.isLast() && file.verified().containsAll(need.pieces())
-                ? Optional.of(
-                        new TransferMessage.FileFetched(file.piecesRoot(), file.path(), size, Map.of(TransferMessage.Source.LOCAL, size)))
+                ? Optional.of(new TransferMessage.FileFetched(
+                        file.piecesRoot(), file.path(), size, Map.of(TransferMessage.Source.LOCAL, size)))
                 : Optional.empty();
     }
 
@@ -288,7 +290,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
      * Looks the hash up in the store, ignoring a complete file that has since changed or vanished. It runs on a worker.
      */
     private Optional<StoredFile> inStore(TransferMessage.FetchFile wanted) throws IOException {
-        List<ByteRange> ranges = wanted.part() instanceof TransferMessage.Part.Ranges(List<ByteRange> some) ? some : List.of();
+        List<ByteRange> ranges =
+                wanted.part() instanceof TransferMessage.Part.Ranges(List<ByteRange> some) ? some : List.of();
         if ((wanted.part() instanceof TransferMessage.Part.Header || !ranges.isEmpty())
                 && store.find(wanted.hash()).filter(StoredFile::isWhole).isEmpty()) {
             new LocalFileFinder(store, settings.lookIn()).takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);

@@ -29,10 +29,10 @@ import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.RateLimitedLog;
-import shoal.verticles.peer.TorrentPeer;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PooledBuffer;
+import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.store.ModelFileStore;
 
 /**
@@ -326,7 +326,8 @@ final class PieceTransfer {
             }
             case Effect.Verify(PeerKey peer, int piece) -> verify(peer, piece);
             case Effect.Announce(int firstPiece, int pieceCount) ->
-                bus.tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(root, firstPiece, pieceCount));
+                bus.tell(
+                        BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(root, firstPiece, pieceCount));
             case Effect.TellSource(PeerKey peer, int firstPiece, int pieceCount) -> {
                 DownloadSource source = joined.get(peer);
                 if (source != null) {

@@ -15,9 +15,9 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.peer.TorrentPeerSink;
-import shoal.verticles.peer.PooledBuffer;
 
 /** The torrent clients and tabs that answer requests for one fetch. The torrent verticle owns their connections. */
 final class TorrentPeerSet implements TorrentPeerSink {
@@ -34,7 +34,12 @@ final class TorrentPeerSet implements TorrentPeerSink {
 
     private boolean over;
 
-    TorrentPeerSet(Context context, PieceTransfer transfer, DownloadSourceList sources, FileDownload.Settings settings, Metainfo file) {
+    TorrentPeerSet(
+            Context context,
+            PieceTransfer transfer,
+            DownloadSourceList sources,
+            FileDownload.Settings settings,
+            Metainfo file) {
         this.context = context;
         this.transfer = transfer;
         this.sources = sources;

@@ -16,9 +16,9 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.HttpDownloadClient;
 
 /**
  * Adapts a {@link WebSeedClient} to behave like a peer, until its first failure. It has the whole file if the server
@@ -151,7 +151,10 @@ final class WebSeed {
                     this, why, !refusal.isTransient() && question instanceof Frame.Follow, Duration.ofSeconds(seconds));
         } else {
             listener.failed(
-                    this, HttpDownloadClient.reason(failure), failure instanceof PermanentFailureException, Duration.ZERO);
+                    this,
+                    HttpDownloadClient.reason(failure),
+                    failure instanceof PermanentFailureException,
+                    Duration.ZERO);
         }
         close();
     }

@@ -16,11 +16,11 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Torrent;
 import shoal.verticles.peer.TorrentPeerSink;
-import shoal.verticles.web.HttpStatusException;
-import shoal.verticles.web.PermanentFailureException;
-import shoal.verticles.web.HttpRangeReader;
 import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpDownloadResponse;
+import shoal.verticles.web.HttpRangeReader;
+import shoal.verticles.web.HttpStatusException;
+import shoal.verticles.web.PermanentFailureException;
 
 /**
  * One web seed's requests during one fetch: ranges of the file (RFC 9110, section 14), and the .torrent beside it. As

@@ -47,7 +47,8 @@ public final class PieceServerVerticle extends VerticleBase {
      *
      * @param files further files that are served in place; a changed one is served under its new hash
      */
-    public PieceServerVerticle(PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile, List<Path> files) {
+    public PieceServerVerticle(
+            PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile, List<Path> files) {
         this(endpoint, store, bus, profile, Set.of(), files);
     }
 
@@ -89,7 +90,8 @@ public final class PieceServerVerticle extends VerticleBase {
             stir();
             catalog.lookUp(stored.piecesRoot());
         });
-        bus.listen(BusAddresses.FILE_DAMAGED, news -> catalog.damaged(news.file().piecesRoot()));
+        bus.listen(
+                BusAddresses.FILE_DAMAGED, news -> catalog.damaged(news.file().piecesRoot()));
         store.onRemoved(file -> context.runOnContext(_ -> catalog.forget(file.piecesRoot())));
         Promise<Void> started = Promise.promise();
         vertx.setTimer(START_TIMEOUT_MILLIS, _ -> started.tryComplete());

@@ -27,8 +27,8 @@ import shoal.codec.swarm.UploadScheduler;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.RateLimitedLog;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PooledBuffer;
 

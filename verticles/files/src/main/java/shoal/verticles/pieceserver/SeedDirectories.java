@@ -173,7 +173,8 @@ final class SeedDirectories {
                 });
     }
 
-    private record Looked(SeedDirectoryPoller.Change change, List<Adopted> adopted, List<Path> orphans, boolean isSettling) {}
+    private record Looked(
+            SeedDirectoryPoller.Change change, List<Adopted> adopted, List<Path> orphans, boolean isSettling) {}
 
     /** On a worker. */
     private List<Adopted> adopt(List<Path> files) {

@@ -163,7 +163,9 @@ final class PushReceiver {
                         return;
                     }
                     verified.set(piece);
-                    bus.tell(BusAddresses.PIECES_VERIFIED, new TransferMessage.PiecesVerified(known.piecesRoot(), piece, 1));
+                    bus.tell(
+                            BusAddresses.PIECES_VERIFIED,
+                            new TransferMessage.PiecesVerified(known.piecesRoot(), piece, 1));
                     stream.send(new Frame.Have(known.piecesRoot(), piece, 1));
                     finishIfWhole();
                 });

@@ -126,7 +126,8 @@ public final class FileResponses {
                 .compose(turn -> Vertx.currentContext()
                         .executeBlocking(() -> read(file, offset, count), false)
                         .compose(response::write)
-                        .onComplete(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(turn.ticket()))))
+                        .onComplete(
+                                _ -> bus.tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(turn.ticket()))))
                 .onSuccess(_ -> sendInTurn(response, client, file, offset + count, size - count))
                 .onFailure(failure -> abandon(response, file, failure));
     }

@@ -294,7 +294,8 @@ public final class FileHasher {
         ByteBuffer buffer = ByteBuffer.allocate(pieces.sizeOf(0));
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
             for (int piece = 0; piece < pieces.count(); piece++) {
-                StoreFileMover.readFully(channel, buffer.clear().limit(pieces.sizeOf(piece)), pieces.offsetOf(piece), file);
+                StoreFileMover.readFully(
+                        channel, buffer.clear().limit(pieces.sizeOf(piece)), pieces.offsetOf(piece), file);
                 digest.update(buffer.flip());
                 hashes.putBytes(digest.digest());
             }

@@ -632,8 +632,8 @@ public final class ModelFileStore implements AutoCloseable {
             StoreFileMover.force(place, true);
             return registerWhole(named, place, FileFingerprint.of(place), true);
         }
-        var whole =
-                StoreEntry.whole(named, place, FileChannel.open(place, StandardOpenOption.READ), FileFingerprint.of(place));
+        var whole = StoreEntry.whole(
+                named, place, FileChannel.open(place, StandardOpenOption.READ), FileFingerprint.of(place));
         whole.checked.or(whole.verified);
         put(whole);
         beginSettling(whole);

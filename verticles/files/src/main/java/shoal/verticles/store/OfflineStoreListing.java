@@ -122,8 +122,8 @@ public final class OfflineStoreListing {
     /** Directories in this one that are stores of their own, such as those of several nodes on one machine. */
     public List<Path> storesBelow() throws IOException {
         try (Stream<Path> all = Files.isDirectory(root) ? Files.list(root) : Stream.empty()) {
-            return all.filter(path ->
-                            Files.isDirectory(path.resolve("known")) || Files.isDirectory(path.resolve(PartialHttpDownload.FOLDER)))
+            return all.filter(path -> Files.isDirectory(path.resolve("known"))
+                            || Files.isDirectory(path.resolve(PartialHttpDownload.FOLDER)))
                     .sorted()
                     .toList();
         }

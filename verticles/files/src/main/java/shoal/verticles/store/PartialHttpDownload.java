@@ -144,8 +144,8 @@ public final class PartialHttpDownload implements AutoCloseable {
         if (!holder.isEmpty()) {
             throw new IOException(left.name() + " is being fetched by " + holder + ". Stop that process first.");
         }
-        try (var part =
-                new PartialHttpDownload(left.directory, StoreLock.take(left.directory, left.name() + " is being fetched"))) {
+        try (var part = new PartialHttpDownload(
+                left.directory, StoreLock.take(left.directory, left.name() + " is being fetched"))) {
             Files.deleteIfExists(part.path());
         }
     }

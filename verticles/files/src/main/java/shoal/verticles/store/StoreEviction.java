@@ -20,7 +20,12 @@ final class StoreEviction {
      * @throws IOException if what may go is not enough, with the numbers; nothing is to go then
      */
     static List<StoreEntry> choose(
-            Collection<StoreEntry> own, StoreSidecarFiles notes, long quota, Hash256 coming, long wantedBytes, String name)
+            Collection<StoreEntry> own,
+            StoreSidecarFiles notes,
+            long quota,
+            Hash256 coming,
+            long wantedBytes,
+            String name)
             throws IOException {
         if (quota == 0 || wantedBytes == 0) {
             return List.of();

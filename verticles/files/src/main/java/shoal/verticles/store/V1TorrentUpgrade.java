@@ -57,7 +57,8 @@ public final class V1TorrentUpgrade {
     }
 
     /** The whole file at this place, if it is the one that a provisional file would become. The store adopts it. */
-    public static Optional<StoredFile> adoptIfSame(ModelFileStore store, Metainfo standIn, Path place) throws IOException {
+    public static Optional<StoredFile> adoptIfSame(ModelFileStore store, Metainfo standIn, Path place)
+            throws IOException {
         Metainfo.Provisional provisional = Objects.requireNonNull(standIn.provisional());
         if (!Files.isRegularFile(place) || Files.size(place) != provisional.length()) {
             return Optional.empty();

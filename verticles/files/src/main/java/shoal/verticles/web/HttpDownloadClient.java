@@ -135,7 +135,8 @@ public final class HttpDownloadClient {
         return to;
     }
 
-    private HttpDownloadResponse send(URI asked, URI address, Map<String, String> headers, Duration timeout) throws IOException {
+    private HttpDownloadResponse send(URI asked, URI address, Map<String, String> headers, Duration timeout)
+            throws IOException {
         if (!isHttp(address)) {
             throw new PermanentFailureException(
                     WebAddress.shown(address) + " is no http or https address. Check the address.");

@@ -66,7 +66,8 @@ public final class HttpRangeReader {
     public byte[] read(long first, int count, Duration timeout, RetryPolicy retries) throws IOException {
         var bytes = new byte[count];
         while (count > 0) {
-            try (HttpDownloadResponse response = get(Map.of("Range", "bytes=" + first + "-" + (first + count - 1)), timeout)) {
+            try (HttpDownloadResponse response =
+                    get(Map.of("Range", "bytes=" + first + "-" + (first + count - 1)), timeout)) {
                 if (response.status() != 206) {
                     response.body().skipNBytes(first);
                 } else if (!response.header("Content-Range").startsWith("bytes " + first + "-")) {

@@ -87,7 +87,8 @@ public final class ResumableDownload {
     }
 
     /** @param bytesPerSecond at most; 0 for no limit */
-    public ResumableDownload(HttpDownloadClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
+    public ResumableDownload(
+            HttpDownloadClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
         this.remote = new HttpRangeReader(client, address);
         this.address = address;
         this.timeout = timeout;

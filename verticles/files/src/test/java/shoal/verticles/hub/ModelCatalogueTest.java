@@ -62,7 +62,8 @@ class ModelCatalogueTest {
     @Test
     void eachDraftIsSmallAndQuantised() {
         for (ModelCatalogue.Entry entry : ModelCatalogue.entries()) {
-            ModelCatalogue.Entry draft = ModelCatalogue.draftFor(entry.name(), (long) (entry.size() * entry.activeShare()));
+            ModelCatalogue.Entry draft =
+                    ModelCatalogue.draftFor(entry.name(), (long) (entry.size() * entry.activeShare()));
             assertEquals(entry.draft(), draft == null ? null : draft.name(), entry.name());
             assertTrue(draft == null || draft.type().name().startsWith("Q"), entry::name);
         }
@@ -105,7 +106,9 @@ class ModelCatalogueTest {
     void eachNameOfAModelHasItsPublishersSampling(String source, @Nullable Double temperature) {
         assertEquals(
                 temperature,
-                ModelCatalogue.withSampling(ModelPreset.NONE, source).parameters().get("temperature"));
+                ModelCatalogue.withSampling(ModelPreset.NONE, source)
+                        .parameters()
+                        .get("temperature"));
     }
 
     @Test

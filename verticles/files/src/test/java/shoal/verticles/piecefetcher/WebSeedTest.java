@@ -81,7 +81,9 @@ class WebSeedTest {
                     : LocalHub.status(exchange, 403, "X", "");
         };
         var server = new WebSeedClient(
-                new HttpDownloadClient(Map.of(), BearerTokens.NONE), URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"), null);
+                new HttpDownloadClient(Map.of(), BearerTokens.NONE),
+                URI.create(host.endpoint() + "/o/m/resolve/main/m.gguf"),
+                null);
         for (int i = 0; i < 3; i++) {
             assertArrayEquals(new byte[] {bytes[i]}, server.range(metainfo, i, 1));
         }

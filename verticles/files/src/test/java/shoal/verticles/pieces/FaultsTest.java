@@ -257,7 +257,8 @@ class FaultsTest {
             for (int i = 0; i <= written; i++) {
                 Files.deleteIfExists(disk.resolve("filling" + i));
             }
-            TransferMessage.FileFetched fetched = await(node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact()));
+            TransferMessage.FileFetched fetched =
+                    await(node.fetch(file.piecesRoot(), "shard-0.gguf", seeder.contact()));
             assertArrayEquals(bytes, Files.readAllBytes(fetched.path()));
         } finally {
             close();

@@ -83,7 +83,8 @@ class PartFetchTest {
 
     private TransferMessage.FileFetched fetch(Peer to, TransferMessage.Part part, Peer... from) {
         var hints = Arrays.stream(from).map(Peer::contact).toList();
-        return await(to.bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
+        return await(to.bus.ask(
+                BusAddresses.FETCH, new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
     }
 
     @Test
@@ -136,7 +137,9 @@ class PartFetchTest {
 
     private static long network(TransferMessage.FileFetched fetched) {
         Map<TransferMessage.Source, Long> by = fetched.bytesBySource();
-        return by.get(TransferMessage.Source.PEERS) + by.get(TransferMessage.Source.RENDEZVOUS) + by.get(TransferMessage.Source.HTTP);
+        return by.get(TransferMessage.Source.PEERS)
+                + by.get(TransferMessage.Source.RENDEZVOUS)
+                + by.get(TransferMessage.Source.HTTP);
     }
 
     /** The header comes in steps of at least 256 KiB, so a little more than the cut may travel, and never twice. */
@@ -207,9 +210,11 @@ class PartFetchTest {
         Peer node = peer("node", Role.NODE);
         var hints = List.of(seeder.contact());
         var one = node.bus.ask(
-                BusAddresses.FETCH, new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
+                BusAddresses.FETCH,
+                new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
         var other = node.bus.ask(
-                BusAddresses.FETCH, new TransferMessage.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
+                BusAddresses.FETCH,
+                new TransferMessage.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
         long travelled = network(await(one)) + network(await(other));
         assertEquals(bytesOf(node.store.find(model.piecesRoot()).orElseThrow().verified()), travelled);
     }
@@ -226,8 +231,8 @@ class PartFetchTest {
         Peer other = peer("other", Role.NODE, "store.seedDirectory=" + file.getParent());
         var tree = new MerkleTree(Pieces.of(200_000));
         tree.add(java.nio.ByteBuffer.allocate(200_000), BlockHasher.plain());
-        var wanted =
-                new TransferMessage.FetchFile(tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
+        var wanted = new TransferMessage.FetchFile(
+                tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
         var noModel = assertThrows(CompletionException.class, () -> await(node.bus.ask(BusAddresses.FETCH, wanted)));
         assertTrue(
                 String.valueOf(noModel.getCause().getMessage()).startsWith("noise.gguf: this is not a GGUF file"),

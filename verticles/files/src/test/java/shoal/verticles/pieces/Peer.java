@@ -60,7 +60,13 @@ final class Peer implements AutoCloseable {
     }
 
     /** @param network gives the network as the fetcher sees it */
-    Peer(Path root, String host, Role role, List<Endpoint> origins, UnaryOperator<PeerNetwork> network, String... settings) {
+    Peer(
+            Path root,
+            String host,
+            Role role,
+            List<Endpoint> origins,
+            UnaryOperator<PeerNetwork> network,
+            String... settings) {
         this.root = root;
         var reader = new ProfileReader();
         reader.set("store.directory=" + root);

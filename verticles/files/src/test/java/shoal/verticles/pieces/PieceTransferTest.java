@@ -43,8 +43,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.LifecycleMessage;
-import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.bus.TransferMessage;
 
 /** Whole transfers between endpoints on loopback, each with its own store. */
 class PieceTransferTest {
@@ -129,13 +129,15 @@ class PieceTransferTest {
         Metainfo file = metainfo("shard-2.gguf", bytes);
         ScriptedSeeder slow = seeder(Role.NODE, file, bytes, 44);
         Peer first = peer("node", Role.NODE);
-        Future<TransferMessage.FileFetched> interrupted = first.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact());
+        Future<TransferMessage.FileFetched> interrupted =
+                first.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact());
         first.awaitPieces(5);
         first.close();
         assertFalse(interrupted.succeeded());
         slow.open();
         Peer again = peer("node", Role.NODE);
-        TransferMessage.FileFetched fetched = await(again.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact()));
+        TransferMessage.FileFetched fetched =
+                await(again.fetch(file.infoHash().hash(), "shard-2.gguf", slow.contact()));
         long local = fetched.bytesBySource().get(TransferMessage.Source.LOCAL);
         // Pieces come in any order, so the short last one may be among the five.
         assertTrue(local >= 4L * PIECE + bytes.length % PIECE, "only " + local + " bytes were kept");
@@ -202,7 +204,10 @@ class PieceTransferTest {
         assertEquals(bytes.length, await(byHash).bytesBySource().get(TransferMessage.Source.PEERS));
         assertEquals(await(byHash), await(byRoot));
         assertEquals(
-                1, node.news.stream().filter(TransferMessage.FileStored.class::isInstance).count());
+                1,
+                node.news.stream()
+                        .filter(TransferMessage.FileStored.class::isInstance)
+                        .count());
     }
 
     @Test
@@ -220,8 +225,8 @@ class PieceTransferTest {
         Peer node = peer("node", Role.NODE);
         node.bus.answerLocally(BusAddresses.FIND_PROVIDERS, asked -> {
             var record = new ProviderRecord(asked.key(), seeder.contact(), new byte[0], 1, 2);
-            return Future.succeededFuture(
-                    new DhtMessage.ProvidersFound(List.of(seeder.endpoint.identity().sign(record))));
+            return Future.succeededFuture(new DhtMessage.ProvidersFound(
+                    List.of(seeder.endpoint.identity().sign(record))));
         });
         assertArrayEquals(
                 bytes,

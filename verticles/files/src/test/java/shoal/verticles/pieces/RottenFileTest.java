@@ -42,9 +42,9 @@ import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.scrub.ScrubVerticle;
 import shoal.verticles.store.CorruptPieces;
 import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.PieceVerifier;
 import shoal.verticles.store.Rot;
-import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /** Stored files whose bytes change while their size and time stay. */
@@ -140,7 +140,8 @@ class RottenFileTest {
     void aFetchedFileIsCheckedAfterARestartAndOnlyItsDamagedPiecesTravel(boolean whole, boolean alsoHeader)
             throws IOException {
         Peer node = peer("node");
-        Path path = fetch(node, whole ? new TransferMessage.Part.Whole() : FIRST_LAYERS).path();
+        Path path = fetch(node, whole ? new TransferMessage.Part.Whole() : FIRST_LAYERS)
+                .path();
         node.close();
         Rot.at(path, alsoHeader ? new long[] {IN_HEADER, IN_FIRST_LAYERS} : new long[] {IN_FIRST_LAYERS});
         long sent = seeder.server.sentBytes();

@@ -79,7 +79,8 @@ class UrgencyTest {
     private Future<TransferMessage.FileFetched> fetch(Peer to, TransferMessage.Part part, Urgency urgency, Peer from) {
         return to.bus.ask(
                 BusAddresses.FETCH,
-                new TransferMessage.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part).as(urgency));
+                new TransferMessage.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part)
+                        .as(urgency));
     }
 
     private static void awaitWork(Peer peer, Urgency... underWay) {
@@ -187,8 +188,11 @@ class UrgencyTest {
         node.store.adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
         node.bus.tell(
                 BusAddresses.FILE_STORED,
-                new TransferMessage.FileStored(model.piecesRoot(), model.infoHash().hash(), model.name(), model.length()));
-        assertEquals(Set.of(TransferMessage.Source.LOCAL), await(waiting).bytesBySource().keySet());
+                new TransferMessage.FileStored(
+                        model.piecesRoot(), model.infoHash().hash(), model.name(), model.length()));
+        assertEquals(
+                Set.of(TransferMessage.Source.LOCAL),
+                await(waiting).bytesBySource().keySet());
     }
 
     /** Every connection that it makes says that it goes through a relay. */

@@ -88,7 +88,8 @@ class SeedDirectoryPollerTest {
 
     @Test
     void aDirectoryThatIsMadeLaterIsSeen() throws IOException {
-        var watch = new SeedDirectoryPoller(List.of(directory.resolve("later"), directory), List.of(), null, notes::add);
+        var watch =
+                new SeedDirectoryPoller(List.of(directory.resolve("later"), directory), List.of(), null, notes::add);
         watch.first();
         nothing(watch, 1);
         Files.createDirectory(directory.resolve("later"));

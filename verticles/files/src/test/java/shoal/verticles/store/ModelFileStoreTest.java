@@ -811,7 +811,8 @@ class ModelFileStoreTest {
         assertTrue(inUse.getMessage().startsWith("b.gguf is in use by process"), inUse::getMessage);
 
         close();
-        OfflineStoreListing closed = OfflineStoreListing.open(directory.resolve("cache"), directory.resolve("cache/shards"));
+        OfflineStoreListing closed =
+                OfflineStoreListing.open(directory.resolve("cache"), directory.resolve("cache/shards"));
         assertEquals("", closed.openIn());
         closed.remove(closed.find(partial.piecesRoot().toHex().substring(0, 10)));
         closed.remove(closed.find("c.gguf"));
@@ -918,7 +919,8 @@ class ModelFileStoreTest {
                 Arrays.copyOf("GGUF".getBytes(java.nio.charset.StandardCharsets.US_ASCII), PIECE * 2));
         ModelFileStore store = open();
         store.begin(metainfo);
-        var localFileFinder = new LocalFileFinder(store, List.of(directory.resolve("models"), directory.resolve("missing")));
+        var localFileFinder =
+                new LocalFileFinder(store, List.of(directory.resolve("models"), directory.resolve("missing")));
         var taken = new AtomicLong();
         Bitfield all = Bitfield.all(9);
         StoredFile found = localFileFinder.take(metainfo, all.without(6), taken::addAndGet);
@@ -933,16 +935,23 @@ class ModelFileStoreTest {
             assertEquals(List.of(), left.toList());
         }
         hasher.bytes.set(0);
-        assertEquals(whole.toRealPath(), localFileFinder.find(metainfo).getFirst().path());
+        assertEquals(
+                whole.toRealPath(), localFileFinder.find(metainfo).getFirst().path());
         assertEquals(
                 PIECE, hasher.bytes.get(), "files of the right size are known; of others the first piece is looked at");
         assertEquals(
                 metainfo.piecesRoot(),
-                localFileFinder.identify(metainfo.piecesRoot(), "a.gguf").orElseThrow().piecesRoot());
+                localFileFinder
+                        .identify(metainfo.piecesRoot(), "a.gguf")
+                        .orElseThrow()
+                        .piecesRoot());
         hasher.bytes.set(0);
         assertEquals(
                 metainfo.piecesRoot(),
-                localFileFinder.identify(metainfo.piecesRoot(), "a.gguf").orElseThrow().piecesRoot());
+                localFileFinder
+                        .identify(metainfo.piecesRoot(), "a.gguf")
+                        .orElseThrow()
+                        .piecesRoot());
         assertEquals(0, hasher.bytes.get());
     }
 

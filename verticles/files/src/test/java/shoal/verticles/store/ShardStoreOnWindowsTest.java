@@ -18,7 +18,9 @@ class ShardStoreOnWindowsTest extends ModelFileStoreTest {
         try (ModelFileStore store = ModelFileStore.open(directory, BlockHasher.plain())) {
             Path seenByAnother = WindowsFileSystem.of(store.root());
             String owner = "another Shoal (process " + ProcessHandle.current().pid() + ")";
-            assertEquals(owner, OfflineStoreListing.open(seenByAnother, seenByAnother).openIn());
+            assertEquals(
+                    owner,
+                    OfflineStoreListing.open(seenByAnother, seenByAnother).openIn());
             IOException inUse =
                     assertThrows(IOException.class, () -> ModelFileStore.open(seenByAnother, BlockHasher.plain()));
             assertTrue(inUse.getMessage().contains(owner), inUse.getMessage());

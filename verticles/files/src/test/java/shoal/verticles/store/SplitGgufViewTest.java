@@ -87,15 +87,18 @@ class SplitGgufViewTest {
             var localFileFinder = new LocalFileFinder(store, List.of(folder));
             assertEquals(
                     folder.resolve("m-00001-of-00002.gguf"),
-                    Objects.requireNonNull(localFileFinder.joinedSet("m.gguf", root)).path());
+                    Objects.requireNonNull(localFileFinder.joinedSet("m.gguf", root))
+                            .path());
             assertNull(localFileFinder.joinedSet("m.gguf", Hash256.ZERO));
 
             try (ModelFileStore bare = ModelFileStore.open(folder.resolve("bare"), BlockHasher.plain())) {
-                new LocalFileFinder(bare, List.of(folder)).takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(140_000, 9)));
+                new LocalFileFinder(bare, List.of(folder))
+                        .takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(140_000, 9)));
                 assertEquals(
                         List.of(new ByteRange(0, 65_536), new ByteRange(131_072, 65_536)),
                         bare.find(root).orElseThrow().heldRanges());
-                new LocalFileFinder(bare, List.of(folder)).takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(0, 320_000)));
+                new LocalFileFinder(bare, List.of(folder))
+                        .takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(0, 320_000)));
                 assertEquals(
                         -1,
                         Files.mismatch(

@@ -74,7 +74,8 @@ class HttpDownloadClientTest {
             URI address = URI.create("http://localhost:" + silent.getLocalPort());
             var failure = assertThrows(
                     IOException.class,
-                    () -> new HttpDownloadClient(Map.of(), BearerTokens.NONE).get(address, Map.of(), Duration.ofMillis(50)));
+                    () -> new HttpDownloadClient(Map.of(), BearerTokens.NONE)
+                            .get(address, Map.of(), Duration.ofMillis(50)));
             assertEquals("the server has sent nothing for too long", HttpDownloadClient.reason(failure));
         }
     }
@@ -213,13 +214,15 @@ class HttpDownloadClientTest {
     }
 
     private static int firstByte(Map<String, String> environment, String address) throws IOException {
-        try (HttpDownloadResponse response = new HttpDownloadClient(environment, BearerTokens.NONE).get(URI.create(address), Map.of(), BOUND)) {
+        try (HttpDownloadResponse response =
+                new HttpDownloadClient(environment, BearerTokens.NONE).get(URI.create(address), Map.of(), BOUND)) {
             return response.body().read();
         }
     }
 
     private static void assertFails(Map<String, String> environment, String address, String cause) {
-        String reason = HttpDownloadClient.reason(assertThrows(IOException.class, () -> firstByte(environment, address)));
+        String reason =
+                HttpDownloadClient.reason(assertThrows(IOException.class, () -> firstByte(environment, address)));
         assertTrue(reason.contains(cause), reason);
     }
 }

@@ -8,8 +8,8 @@ import java.util.stream.Collectors;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
-import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.quic.QuicEndpoint;
 import tools.jackson.databind.json.JsonMapper;
 

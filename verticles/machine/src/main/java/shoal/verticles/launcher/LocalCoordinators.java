@@ -43,7 +43,8 @@ public final class LocalCoordinators {
     /** That of the coordinator's role. */
     void start(Profile profile) throws IOException {
         start(
-                new CoordinatorConfig(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of, () -> false),
+                new CoordinatorConfig(
+                        profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of, () -> false),
                 new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(

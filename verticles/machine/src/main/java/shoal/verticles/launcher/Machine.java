@@ -29,8 +29,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -46,8 +46,8 @@ import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.EventLoopWatch;
 import shoal.verticles.quic.QuicEndpoint;
-import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.trace.Tracer;
 
 /**
@@ -171,8 +171,8 @@ public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
     private void openStoreAndKernels() throws IOException {
         BlockHashers.Choice hashing = BlockHashers.choice();
         LOG.info("[HASH] SHA-256 of blocks by {} ({})", hashing.hasher().name(), hashing.reason());
-        ModelFileStore files =
-                ModelFileStore.open(profile.store().directoryPath(), profile.store().shardsPath(), hashing.hasher());
+        ModelFileStore files = ModelFileStore.open(
+                profile.store().directoryPath(), profile.store().shardsPath(), hashing.hasher());
         store = files;
         membership.limit(files, profile.store().quotaBytes());
         if (has(Part.COMPUTE)) {
@@ -255,7 +255,9 @@ public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
     private void startParts(Running now, SavedRoutingTable table) throws IOException {
         CommandBus bus = now.bus();
         if (membership.role() == Role.NODE && now.store().list().isEmpty()) {
-            bus.tell(BusAddresses.MILESTONE, new LifecycleMessage.Reached(StartupMilestone.STARTED_EMPTY, "starts without shard files"));
+            bus.tell(
+                    BusAddresses.MILESTONE,
+                    new LifecycleMessage.Reached(StartupMilestone.STARTED_EMPTY, "starts without shard files"));
         }
         bus.listen(BusAddresses.SWARM_READY, news -> served.complete(news.model()));
         bus.listen(BusAddresses.DEVICE_LOST, gone -> fail(gone.message()));
@@ -394,7 +396,8 @@ public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
     public void tellLinks(Consumer<TorrentLink> listener) {
         Running now = running();
         Objects.requireNonNull(tracker)
-                .tellLinks(now.peers().vertx(), now.bus(), now.store(), TorrentMetadataCache.Variants::hybrid, listener);
+                .tellLinks(
+                        now.peers().vertx(), now.bus(), now.store(), TorrentMetadataCache.Variants::hybrid, listener);
     }
 
     /** Whether it has layers in memory, which it would hand over before it ends. */

@@ -89,8 +89,9 @@ final class MachineVerticles {
                         profile.cluster().name(),
                         announced,
                         membership.clock())
-                .withClients(connected ->
-                        membership.records() instanceof LocalSwarmRecords book ? GossipTargets.dhtClients(book, connected) : Set.of())
+                .withClients(connected -> membership.records() instanceof LocalSwarmRecords book
+                        ? GossipTargets.dhtClients(book, connected)
+                        : Set.of())
                 .remembering(table));
         if (machine.has(Part.SEEDER)) {
             all.add(new PieceServerVerticle(quic, files, bus, profile));

@@ -23,9 +23,9 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.ServerKeys;
-import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.tracker.TrackerVerticle;
 
 /**

@@ -16,8 +16,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.BusBridge;
 import shoal.verticles.bus.ClusteredEventBus;
-import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -116,12 +116,14 @@ final class ProcessBus {
         return streams;
     }
 
-    private void attach(Machine.Running process, QuicCommandTransport streams, ClusteredEventBus joined, OwnAddresses.Choice own) {
+    private void attach(
+            Machine.Running process, QuicCommandTransport streams, ClusteredEventBus joined, OwnAddresses.Choice own) {
         QuicEndpoint quic = process.peers();
         process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
         quic.askForBus();
         quic.tellBusMembers(joined::members);
-        joined.onMemberLost(node -> process.bus().tell(BusAddresses.MEMBER_LOST, new LifecycleMessage.MemberLost(node)));
+        joined.onMemberLost(
+                node -> process.bus().tell(BusAddresses.MEMBER_LOST, new LifecycleMessage.MemberLost(node)));
         if (!own.bind().isLoopbackAddress()) {
             LOG.info(
                     "others are told UDP {}, and TCP {} and {}",

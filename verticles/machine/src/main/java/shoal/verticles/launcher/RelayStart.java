@@ -10,8 +10,8 @@ import shoal.codec.relay.RelayBudget;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
-import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.quic.RelayPolicy;
 

@@ -142,8 +142,8 @@ final class AdminHandler extends VerticleBase {
             case Order.TryGpu() -> gpu.tryGpu();
             case Order.InstallGgml(boolean agreed) -> gpu.answerOffer(agreed);
             case Order.Variables() ->
-                Future.succeededFuture(
-                        new Reply.Variables(new EnvironmentSettings(machine.environment().variables()).ofDownloads()));
+                Future.succeededFuture(new Reply.Variables(
+                        new EnvironmentSettings(machine.environment().variables()).ofDownloads()));
         };
     }
 
@@ -170,8 +170,8 @@ final class AdminHandler extends VerticleBase {
     }
 
     private Future<String> int8Obstacle(Hash256 model) {
-        var members =
-                new MemberNodes(book, new NodeCommandClient(node.bus(), node.peers().nodeId()));
+        var members = new MemberNodes(
+                book, new NodeCommandClient(node.bus(), node.peers().nodeId()));
         return members.ask()
                 .map(all -> members.cacheChoice(CacheSetting.DEFAULT, all).obstacle(model));
     }

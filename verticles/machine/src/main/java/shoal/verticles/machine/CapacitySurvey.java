@@ -87,8 +87,9 @@ record CapacitySurvey(Machine.Running node, IntSupplier threads, LocalSwarmRecor
             return Future.all(Stream.of(GgmlType.values())
                             .map(GgmlType::name)
                             .filter(types::contains)
-                            .map(type ->
-                                    node.bus().ask(BusAddresses.PROBE_SPEED, type).map(speed -> speeds.put(type, speed)))
+                            .map(type -> node.bus()
+                                    .ask(BusAddresses.PROBE_SPEED, type)
+                                    .map(speed -> speeds.put(type, speed)))
                             .toList())
                     .map(_ -> told.measured(threads.getAsInt(), speeds));
         });

@@ -73,7 +73,8 @@ final class Drain {
                 .filter(card -> !swarm.isOwn(card) && card.duty() != Duty.NOT_READY)
                 .map(CoordinatorCard::file)
                 .collect(Collectors.toUnmodifiableSet());
-        return steer(new RequestIntakeMode(isClosed ? RequestIntakeMode.Phase.CLOSED : RequestIntakeMode.Phase.DRAINING, withSuccessor))
+        return steer(new RequestIntakeMode(
+                        isClosed ? RequestIntakeMode.Phase.CLOSED : RequestIntakeMode.Phase.DRAINING, withSuccessor))
                 .compose(own -> countInPipelines(swarm, withSuccessor).map(all -> {
                     inPipelines = all;
                     if (all > own) {

@@ -21,8 +21,8 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
-import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFinder;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.placement.PlacementService;
 import shoal.verticles.forecast.ModelRequirements;
@@ -42,7 +42,11 @@ final class ForecastVerticle extends VerticleBase {
     /** By the models' digests, so that each header is read once. */
     private final Map<String, Future<ModelRequirements>> needs = new HashMap<>();
 
-    ForecastVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, ModelLoadingVerticle.Coordinations coordinations) {
+    ForecastVerticle(
+            PeerNetwork peers,
+            CommandBus bus,
+            LocalSwarmRecords book,
+            ModelLoadingVerticle.Coordinations coordinations) {
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -124,7 +128,8 @@ final class ForecastVerticle extends VerticleBase {
         return new PlacementService(vertx, peers, bus, commands, wish.profile(), cache, () -> 0);
     }
 
-    private Future<Map<NodeId, List<LayerRange>>> place(CoordinatorConfig wish, ServedModel model, List<Result.Capabilities> all) {
+    private Future<Map<NodeId, List<LayerRange>>> place(
+            CoordinatorConfig wish, ServedModel model, List<Result.Capabilities> all) {
         Hash256 root = model.manifest().modelRoot();
         if (all.stream()
                 .flatMap(node -> node.loaded().stream())

@@ -20,10 +20,10 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Turns an invitation code into a membership of this machine's key. */
@@ -78,7 +78,8 @@ public final class InvitationRedemption {
         } finally {
             BlockingWait.close(endpoint, vertx);
         }
-        OfflineSync.of(environment, book, Map.of(owner.id(), owner.way().isDirect() ? List.of(owner.remote()) : List.of()));
+        OfflineSync.of(
+                environment, book, Map.of(owner.id(), owner.way().isDirect() ? List.of(owner.remote()) : List.of()));
         return book;
     }
 

@@ -39,7 +39,8 @@ final class MemberReach implements AddressWatch.Listener {
     private int searches;
     private long nextSearchNanos = System.nanoTime() + SEARCHES.nanos(0);
 
-    MemberReach(Environment environment, MachineSettings settings, LocalSwarmRecords book, RosterMembership membership) {
+    MemberReach(
+            Environment environment, MachineSettings settings, LocalSwarmRecords book, RosterMembership membership) {
         announcement = new MdnsAnnouncement(environment);
         this.settings = settings;
         this.book = book;

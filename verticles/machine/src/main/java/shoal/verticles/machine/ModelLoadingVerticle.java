@@ -28,8 +28,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.launcher.CoordinatorConfig;
-import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.LocalCoordinators;
+import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 

@@ -20,8 +20,8 @@ import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.LegacyRecordMessages;
-import shoal.verticles.membership.RecordExchange;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.RecordExchange;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Lets a command exchange the swarm's records with other members, while its own machine is off. */

@@ -138,8 +138,8 @@ final class OwnerReach implements AddressWatch.Listener {
         if (outside == null) {
             return inside;
         }
-        Stream<Endpoint> named =
-                inside.stream().map(each -> AddressScopes.isPublic(each) ? new Endpoint(each.host(), outside.port()) : each);
+        Stream<Endpoint> named = inside.stream()
+                .map(each -> AddressScopes.isPublic(each) ? new Endpoint(each.host(), outside.port()) : each);
         return (inside.stream().anyMatch(AddressScopes::isPublic)
                         ? Stream.concat(named, Stream.of(outside))
                         : Stream.concat(Stream.of(outside), named))

@@ -12,8 +12,8 @@ import shoal.codec.people.People;
 import shoal.codec.people.Person;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 

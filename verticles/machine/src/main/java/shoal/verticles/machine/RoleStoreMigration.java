@@ -42,8 +42,8 @@ public final class RoleStoreMigration {
         for (Path role : roles) {
             boolean isWhole = true;
             for (String folder : role.endsWith("rendezvous") ? OF_RENDEZVOUS : OF_COORDINATOR) {
-                isWhole &=
-                        moveFiles(role.resolve(folder), LocalSwarmRecords.files(store).resolve(folder));
+                isWhole &= moveFiles(
+                        role.resolve(folder), LocalSwarmRecords.files(store).resolve(folder));
             }
             if (isWhole || !role.endsWith("rendezvous")) {
                 delete(role);

@@ -41,12 +41,12 @@ import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.Membership;
 import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.Part;
-import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.models.ModelStorageVerticle;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.ModelFileStore;
 
@@ -303,8 +303,9 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         Stream<Endpoint> owner = roster.charter().addresses().stream().limit(book.isOwner() ? 0 : 2);
         Stream<Endpoint> members = roster.members().stream()
                 .filter(member -> member.reachable() && !member.id().equals(book.machine()))
-                .flatMap(member ->
-                        member.addresses().stream().filter(AddressScopes::isPublic).limit(1))
+                .flatMap(member -> member.addresses().stream()
+                        .filter(AddressScopes::isPublic)
+                        .limit(1))
                 .limit(MEMBER_RELAYS);
         return Stream.of(namedRelays(), owner, members)
                 .flatMap(each -> each)

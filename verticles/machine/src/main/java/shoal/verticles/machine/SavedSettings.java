@@ -69,7 +69,8 @@ public record SavedSettings(Path file, SortedMap<String, JsonNode> values) {
      */
     public static Path whileAlone(Path above) throws IOException {
         for (Path store : List.of(above.resolve("up"), above.resolve("join"))) {
-            if (Files.exists(store.resolve(NAME)) && LocalSwarmRecords.open(store).isEmpty()) {
+            if (Files.exists(store.resolve(NAME))
+                    && LocalSwarmRecords.open(store).isEmpty()) {
                 return store;
             }
         }

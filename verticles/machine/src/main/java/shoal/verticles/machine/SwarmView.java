@@ -86,7 +86,11 @@ public final class SwarmView {
     }
 
     private static Reply.Member row(
-            LocalSwarmRecords book, String software, Member member, @Nullable Boolean isOn, @Nullable PeerConnection link) {
+            LocalSwarmRecords book,
+            String software,
+            Member member,
+            @Nullable Boolean isOn,
+            @Nullable PeerConnection link) {
         boolean isOwner =
                 book.administration().hasOwner() && member.equals(book.roster().owner());
         String right =
@@ -154,7 +158,8 @@ public final class SwarmView {
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
     public Future<List<JsonNode>> models(SwarmPicture swarm) {
         List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
-        return onLoop(() -> CoordinatorHttpClient.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorHttpClient.USUAL_BYTES));
+        return onLoop(() ->
+                CoordinatorHttpClient.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorHttpClient.USUAL_BYTES));
     }
 
     /** As {@link CommandBus#clusterState}, on any thread. */

@@ -94,7 +94,8 @@ class EnvironmentSettingsTest {
         var rows = new LinkedHashMap<String, StringJoiner>();
         for (Variable each : Variable.values()) {
             String name = each.name().replaceFirst("_$", "_ANY");
-            boolean isKept = !new EnvironmentSettings(Map.of(name, "1")).forService().isEmpty();
+            boolean isKept =
+                    !new EnvironmentSettings(Map.of(name, "1")).forService().isEmpty();
             rows.computeIfAbsent(
                             " | " + each.meaning() + " | " + (isKept ? "yes" : "no") + " |\n",
                             rest -> new StringJoiner(", ", "| ", rest))

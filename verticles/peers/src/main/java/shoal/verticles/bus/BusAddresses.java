@@ -151,7 +151,8 @@ public final class BusAddresses {
     public static final Topic<TransferMessage.FileDamaged> FILE_DAMAGED = new Topic<>("local.file-damaged");
 
     /** The piece server answers when the upload limits allow it. */
-    public static final Ask<TransferMessage.AskUpload, TransferMessage.UploadTurn> ASK_UPLOAD = new Ask<>("local.ask-upload");
+    public static final Ask<TransferMessage.AskUpload, TransferMessage.UploadTurn> ASK_UPLOAD =
+            new Ask<>("local.ask-upload");
 
     /** The piece server expects it after each turn. */
     public static final Topic<TransferMessage.UploadSent> UPLOAD_SENT = new Topic<>("local.upload-sent");
@@ -192,7 +193,8 @@ public final class BusAddresses {
     public static final Topic<StageMessage.ExpertsPaged> EXPERTS_PAGED = new Topic<>("local.experts-paged");
 
     /** The inference stage answers. */
-    public static final Ask<StageMessage.OpenStage, StageMessage.StageOpened> OPEN_STAGE = new Ask<>("local.open-stage");
+    public static final Ask<StageMessage.OpenStage, StageMessage.StageOpened> OPEN_STAGE =
+            new Ask<>("local.open-stage");
 
     /** The inference stage answers. */
     public static final Ask<ProofMessage.AskTranscripts, AuditMessage> TRANSCRIPT = new Ask<>("local.witness");
@@ -229,12 +231,12 @@ public final class BusAddresses {
     public static final Ask<JobMessage.Tokenize, JobMessage.Tokenized> TOKENIZE = Ask.ofCoordinator("local.tokenize");
 
     /** The coordinator answers. */
-    public static final Ask<ExpertPredictorQuery.AnnouncePrompt, ExpertPredictorQuery.ExpertPredictorReport> ANNOUNCE_PROMPT =
-            Ask.ofCoordinator("local.announce-prompt");
+    public static final Ask<ExpertPredictorQuery.AnnouncePrompt, ExpertPredictorQuery.ExpertPredictorReport>
+            ANNOUNCE_PROMPT = Ask.ofCoordinator("local.announce-prompt");
 
     /** The coordinator answers. */
-    public static final Ask<ExpertPredictorQuery.AskExpertPredictor, ExpertPredictorQuery.ExpertPredictorReport> GATEKEEPER =
-            Ask.ofCoordinator("local.gatekeeper");
+    public static final Ask<ExpertPredictorQuery.AskExpertPredictor, ExpertPredictorQuery.ExpertPredictorReport>
+            GATEKEEPER = Ask.ofCoordinator("local.gatekeeper");
 
     /** The coordinator answers. */
     public static final Ask<JobMessage.AskJournal, JobMessage.InJournal> JOURNAL = Ask.ofCoordinator("local.journal");
@@ -258,7 +260,8 @@ public final class BusAddresses {
     public static final Topic<JobMessage.Waiting> WAITING = Topic.ofCoordinator("local.waiting");
 
     /** The coordinator answers. */
-    public static final Ask<StatusMessage.AskSwarm, StatusMessage.SwarmState> SWARM_STATE = Ask.ofCoordinator("local.swarm-state");
+    public static final Ask<StatusMessage.AskSwarm, StatusMessage.SwarmState> SWARM_STATE =
+            Ask.ofCoordinator("local.swarm-state");
 
     /** The coordinator answers. */
     public static final Ask<StatusMessage.AskWork, StatusMessage.Work> WORK = Ask.ofCoordinator("local.work");
@@ -323,7 +326,8 @@ public final class BusAddresses {
     public static final Topic<LifecycleMessage.MembersRemoved> MEMBERS_REMOVED = new Topic<>("local.members-removed");
 
     /** The connections with removed machines have ended. */
-    public static final Topic<LifecycleMessage.MembersRemoved> MEMBERS_DISCONNECTED = new Topic<>("local.members-disconnected");
+    public static final Topic<LifecycleMessage.MembersRemoved> MEMBERS_DISCONNECTED =
+            new Topic<>("local.members-disconnected");
 
     /** This process can no longer compute. */
     public static final Topic<LifecycleMessage.DeviceLost> DEVICE_LOST = new Topic<>("local.device-lost");
@@ -341,7 +345,8 @@ public final class BusAddresses {
     public static final Ask<Order<?>, Reply> ORDER = new Ask<>("local.order");
 
     /** A person's link gives a device its key. */
-    public static final Ask<PageAccessMessage.RedeemLink, PageAccessMessage.DeviceKey> REDEEM_LINK = new Ask<>("local.redeem-link");
+    public static final Ask<PageAccessMessage.RedeemLink, PageAccessMessage.DeviceKey> REDEEM_LINK =
+            new Ask<>("local.redeem-link");
 
     /** Another member asks what this machine can hold, and how fast it is. */
     public static final Ask<MemberOrder.Capacity, Reply.Capacity> CAPACITY = new Ask<>("local.capacity");
@@ -374,7 +379,8 @@ public final class BusAddresses {
     public static final Topic<Command.LoadShard> LOADING = new Topic<>("local.loading");
 
     /** The inference stage answers, if that is the pipeline's coordinator. */
-    public static final Ask<StageMessage.StageOfPipeline, StageSessions> STAGE_SESSIONS = new Ask<>("local.stage-sessions");
+    public static final Ask<StageMessage.StageOfPipeline, StageSessions> STAGE_SESSIONS =
+            new Ask<>("local.stage-sessions");
 
     public static final Ask<Boolean, SpareKvBackups> SPARE_BACKUPS = new Ask<>("local.spare-backups");
 

@@ -15,7 +15,8 @@ public sealed interface ModelChangeRequest {
      * @param hubToken that user's token for this one pull; empty for the machine's own
      * @param progress is called on any thread, and returns whether the client still listens. The pull goes on without it
      */
-    record Pull(String name, boolean isLocal, String hubToken, Predicate<Progress> progress) implements ModelChangeRequest {}
+    record Pull(String name, boolean isLocal, String hubToken, Predicate<Progress> progress)
+            implements ModelChangeRequest {}
 
     /** @param sourcesOnly whether only the safetensors of its conversion go */
     record Delete(String name, boolean sourcesOnly) implements ModelChangeRequest {}

@@ -76,7 +76,8 @@ public interface ProofMessage {
      *
      * @param member as it was afterwards
      */
-    record ProvenHelp(LayerRange layers, NodeId leader, StatusMessage.GroupMember member, Rise byLeader, Rise byHelper) {
+    record ProvenHelp(
+            LayerRange layers, NodeId leader, StatusMessage.GroupMember member, Rise byLeader, Rise byHelper) {
         public record Rise(long least, long most) {}
     }
 

@@ -149,9 +149,14 @@ public interface StatusMessage {
      * @param nodes how many are in each state, by the names of {@link NodeState#state}
      */
     record Work(
-            List<ModelWork> models, ProofMessage.AuditState audits, Duty duty, Map<String, Integer> nodes, List<GroupState> groups) {
+            List<ModelWork> models,
+            ProofMessage.AuditState audits,
+            Duty duty,
+            Map<String, Integer> nodes,
+            List<GroupState> groups) {
         /** The work of a process without a coordinator. */
-        public static final Work NONE = new Work(List.of(), ProofMessage.AuditState.NONE, Duty.NOT_READY, Map.of(), List.of());
+        public static final Work NONE =
+                new Work(List.of(), ProofMessage.AuditState.NONE, Duty.NOT_READY, Map.of(), List.of());
 
         /** With the models and groups of a further coordinator of the machine. */
         public Work and(Work other) {

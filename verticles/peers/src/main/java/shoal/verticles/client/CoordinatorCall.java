@@ -39,8 +39,8 @@ import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.WakeRequest;
 
 /** One call to a coordinator by QUIC. An {@link AnswerOwner} takes it on to those that take over. One event loop. */

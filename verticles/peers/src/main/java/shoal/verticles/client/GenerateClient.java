@@ -13,8 +13,8 @@ import shoal.codec.wire.SamplingValues;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Asks a coordinator to go on with a text, and hears it token by token. */

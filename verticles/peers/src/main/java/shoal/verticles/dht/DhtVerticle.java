@@ -38,8 +38,8 @@ import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 
 /** This process as a node of the DHT. Each question is a stream of its own. */
 public final class DhtVerticle extends VerticleBase {
@@ -195,7 +195,8 @@ public final class DhtVerticle extends VerticleBase {
         if (before == null || isSaving) {
             return;
         }
-        SavedRoutingTable next = before.with(dht.contactsToRemember(), TimeUnit.MILLISECONDS.toDays(wallClock.millis()));
+        SavedRoutingTable next =
+                before.with(dht.contactsToRemember(), TimeUnit.MILLISECONDS.toDays(wallClock.millis()));
         if (next == before) {
             return;
         }

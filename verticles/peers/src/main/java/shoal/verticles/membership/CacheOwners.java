@@ -67,7 +67,9 @@ public final class CacheOwners {
             own.keySet()
                     .removeIf(key -> !key.owner().equals(owner) && !key.owner().equals(ALL));
         }
-        return Hash256.sha256(out.toBytes(), CacheClearingRecord.offerOf(own)).toHex().substring(0, 12);
+        return Hash256.sha256(out.toBytes(), CacheClearingRecord.offerOf(own))
+                .toHex()
+                .substring(0, 12);
     }
 
     /** Whether an owner's caches of an earlier moment have to go. */

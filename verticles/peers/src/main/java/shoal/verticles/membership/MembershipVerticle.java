@@ -35,8 +35,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;
-import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
@@ -44,8 +44,8 @@ import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 
 /**
  * Keeps a machine's connections in step with the roster. Members exchange their records when they connect and after each change, so a removal
@@ -192,7 +192,8 @@ public final class MembershipVerticle extends VerticleBase {
             byte[] role = book.admission().role(Role.NODE).text().getBytes(StandardCharsets.UTF_8);
             bus.ask(
                     BusAddresses.ANNOUNCE,
-                    new DhtMessage.Announce(DhtKeys.cluster(book.roster().charter().cluster()), role));
+                    new DhtMessage.Announce(
+                            DhtKeys.cluster(book.roster().charter().cluster()), role));
             peers.connected()
                     .onSuccess(all -> all.stream()
                             .filter(peer -> !peer.has(Feature.MACHINE) && peer.role() != Role.CLIENT)
@@ -343,7 +344,8 @@ public final class MembershipVerticle extends VerticleBase {
             }
             case Frame.Records _
             when peer.right() != Right.GUEST -> {
-                return exchange.answer(ExchangePeer.of(peer), RecordUpdate.of(question)).toFrame();
+                return exchange.answer(ExchangePeer.of(peer), RecordUpdate.of(question))
+                        .toFrame();
             }
             case Frame.RosterNews news
             when peer.right() != Right.GUEST -> {

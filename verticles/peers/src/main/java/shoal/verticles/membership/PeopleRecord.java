@@ -134,7 +134,9 @@ public final class PeopleRecord extends ReplicatedRecord<PeopleLists> {
             return held;
         }
         PeopleLists next = held.merge(
-                RecordOfferCodec.split(offer, MAX_LISTS).stream().map(Signed::parse).toList(),
+                RecordOfferCodec.split(offer, MAX_LISTS).stream()
+                        .map(Signed::parse)
+                        .toList(),
                 book.administrators(),
                 author -> !author.equals(from.id()) && book.administration().wasAdministrator(author));
         return book.isAdministrator() ? next.signing(restricted(next.people()), book.key()) : next;

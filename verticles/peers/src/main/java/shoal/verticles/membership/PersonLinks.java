@@ -13,8 +13,8 @@ import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 
 /** Takes a person's link to an administrator, which turns it into a key. The lists of people travel along, so the key holds at once. */
 record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessages messages) {

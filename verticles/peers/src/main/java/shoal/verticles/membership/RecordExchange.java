@@ -72,7 +72,8 @@ public final class RecordExchange {
 
     private Future<RecordUpdate> ask(PeerConnection peer, RecordUpdate own) {
         return peer.ask(StreamKind.MEMBERS, own.toFrame(), TIMEOUT)
-                .compose(told -> context.executeBlocking(() -> answer(ExchangePeer.of(peer), RecordUpdate.of(told)), false));
+                .compose(told ->
+                        context.executeBlocking(() -> answer(ExchangePeer.of(peer), RecordUpdate.of(told)), false));
     }
 
     /** Merges what was offered, and returns what the other still lacks. It blocks. @throws MalformedException for another swarm's roster */
@@ -82,7 +83,8 @@ public final class RecordExchange {
             try {
                 if (news.records().get(name) instanceof RecordUpdate.Told told
                         && told.offer().hasRemaining()
-                        && (replica instanceof RosterRecord || belongs(other, replica) && replica.offer(other) != null)) {
+                        && (replica instanceof RosterRecord
+                                || belongs(other, replica) && replica.offer(other) != null)) {
                     replica.hear(Frame.copy(told.offer()), other);
                 }
             } catch (MalformedException | IllegalArgumentException unusable) {
@@ -98,7 +100,8 @@ public final class RecordExchange {
     RecordUpdate news(ExchangePeer to, Map<String, RecordUpdate.Told> theirs) {
         var own = new LinkedHashMap<String, RecordUpdate.Told>();
         book.records().forEach((name, replica) -> {
-            if ((replica instanceof RosterRecord || belongs(to, replica)) && replica.offer(to) instanceof byte[] offer) {
+            if ((replica instanceof RosterRecord || belongs(to, replica))
+                    && replica.offer(to) instanceof byte[] offer) {
                 Hash256 digest = Hash256.sha256(offer);
                 boolean differs = theirs.get(name) instanceof RecordUpdate.Told other
                         && !other.digest().equals(digest);

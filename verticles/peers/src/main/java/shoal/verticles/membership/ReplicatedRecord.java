@@ -14,7 +14,8 @@ import org.slf4j.event.Level;
  *
  * @param <T> immutable
  */
-public abstract sealed class ReplicatedRecord<T> permits RosterRecord, PeopleRecord, UsageRecord, ModelListRecord, PageAddressBook, CacheClearingRecord {
+public abstract sealed class ReplicatedRecord<T>
+        permits RosterRecord, PeopleRecord, UsageRecord, ModelListRecord, PageAddressBook, CacheClearingRecord {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicatedRecord.class);
 
     final LocalSwarmRecords book;

@@ -48,7 +48,8 @@ public record SwarmStore(Path path) {
 
     /** The one that was entered or changed last comes first. */
     public List<Aside> aside() throws IOException {
-        String present = LocalSwarmRecords.open(path).map(book -> book.folder.id()).orElse("");
+        String present =
+                LocalSwarmRecords.open(path).map(book -> book.folder.id()).orElse("");
         List<String> ids = Stream.ofNullable(SwarmFolder.all(path).toFile().listFiles(File::isDirectory))
                 .flatMap(Stream::of)
                 .sorted(Comparator.comparingLong(
@@ -77,7 +78,8 @@ public record SwarmStore(Path path) {
     /** The present one first. */
     private List<LocalSwarmRecords> books() throws IOException {
         return Stream.concat(
-                        LocalSwarmRecords.open(path).stream(), aside().stream().flatMap(each -> Stream.ofNullable(each.book)))
+                        LocalSwarmRecords.open(path).stream(),
+                        aside().stream().flatMap(each -> Stream.ofNullable(each.book)))
                 .toList();
     }
 
@@ -136,7 +138,10 @@ public record SwarmStore(Path path) {
     public Optional<LocalSwarmRecords> resumable() throws IOException {
         return LocalSwarmRecords.open(path).isPresent()
                 ? Optional.empty()
-                : books().stream().filter(LocalSwarmRecords::isOwner).findFirst().filter(LocalSwarmRecords::isAdministrator);
+                : books().stream()
+                        .filter(LocalSwarmRecords::isOwner)
+                        .findFirst()
+                        .filter(LocalSwarmRecords::isAdministrator);
     }
 
     /** Goes on with the {@link #resumable} swarm. The models that {@code up} has linked for it count as pulled, since their links are gone. */
@@ -307,7 +312,8 @@ public record SwarmStore(Path path) {
      * after each of the two steps, so a crash between them loses nothing.
      */
     public void takeOwnersKey() throws IOException {
-        LocalSwarmRecords book = LocalSwarmRecords.open(path).filter(LocalSwarmRecords::isOwner).orElse(null);
+        LocalSwarmRecords book =
+                LocalSwarmRecords.open(path).filter(LocalSwarmRecords::isOwner).orElse(null);
         if (book == null || LocalSwarmRecords.machineKey(path).nodeId().equals(book.owner())) {
             return;
         }
@@ -315,9 +321,9 @@ public record SwarmStore(Path path) {
                 ? Identity.loadOrCreate(LocalSwarmRecords.rendezvousKey(path))
                 : null;
         if (key == null || !key.nodeId().equals(book.owner())) {
-            throw new IOException(
-                    LocalSwarmRecords.rendezvousKey(path) + " is not the key of the swarm's owner. Restore it, or delete "
-                            + SwarmFile.in(path) + " and start the swarm anew.");
+            throw new IOException(LocalSwarmRecords.rendezvousKey(path)
+                    + " is not the key of the swarm's owner. Restore it, or delete " + SwarmFile.in(path)
+                    + " and start the swarm anew.");
         }
         var own = new Membership(book.roster().owner().serial(), book.owner(), Right.COORDINATE);
         new SwarmFile(

@@ -19,8 +19,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.relay.Mark;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.PeerRefusedException;
 
 /**
  * One attempt to reach a peer on all hints and relays side by side. Each makes its own TLS handshake, and only a connection with the

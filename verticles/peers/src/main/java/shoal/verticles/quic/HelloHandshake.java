@@ -42,9 +42,9 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.AddressScopes;
 
 /**
  * Exchanges hello and welcome, the first frames of a connection. Afterwards each side knows the other's identity, and that both belong

@@ -19,9 +19,9 @@ import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.PooledBuffer;
 
 /**
  * One end of a stream within the process. Frames are encoded and decoded as on the wire, so each side owns its buffers and the same limits

@@ -18,8 +18,8 @@ import shoal.codec.relay.PathChoice;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
-import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.TrafficCounters;
 
 /**
@@ -175,7 +175,11 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
 
     private ByteBuf begin(Route on, int payloadBytes) {
         return NatDatagramCodec.begin(
-                on instanceof Route.Direct ? NatDatagramCodec.DIRECT : NatDatagramCodec.SEND, 0, peerMark, number ^ 1, payloadBytes);
+                on instanceof Route.Direct ? NatDatagramCodec.DIRECT : NatDatagramCodec.SEND,
+                0,
+                peerMark,
+                number ^ 1,
+                payloadBytes);
     }
 
     private void write(Route on, ByteBuf datagram, ChannelPromise promise) {
@@ -395,7 +399,8 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
         machineHost = address != null && peersOwn.contains(Ip.endpoint(address))
                 ? Ip.endpoint(address).host()
                 : null;
-        isInHouse = address != null && elsewhere && machineHost != null && AddressScopes.isPrivate(address.getAddress());
+        isInHouse =
+                address != null && elsewhere && machineHost != null && AddressScopes.isPrivate(address.getAddress());
         if (choice != null) {
             choice.setLocal(isInHouse);
             hasTwoPaths = choice.rates().size() > 1;

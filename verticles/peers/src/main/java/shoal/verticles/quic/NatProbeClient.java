@@ -17,8 +17,8 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.NatProbeResult.Mapping;
 import shoal.verticles.quic.NatProbeResult.Strangers;
 

@@ -85,7 +85,8 @@ final class NatTraversal {
                     server.bind(datagram, sender);
                 }
             }
-            case NatDatagramCodec.DELIVER, NatDatagramCodec.UNKNOWN, NatDatagramCodec.BOUND -> fromRelay(type, datagram);
+            case NatDatagramCodec.DELIVER, NatDatagramCodec.UNKNOWN, NatDatagramCodec.BOUND ->
+                fromRelay(type, datagram);
             case NatDatagramCodec.CHECK -> underlay.onLoop(() -> onCheck.accept(NatDatagramCodec.ticket(datagram)));
             default -> {} // of a later version, or noise
         }

@@ -12,9 +12,9 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.LocalSecret;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerRefusedException;
-import shoal.verticles.peer.AddressScopes;
 
 /** Decides what a peer may do by what it has proven: the cluster's secret, a membership, or the local secret of this machine's user. */
 final class PeerAccessGate {

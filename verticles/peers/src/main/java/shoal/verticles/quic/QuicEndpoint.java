@@ -64,11 +64,11 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.RelayRegistration;
 
 /**

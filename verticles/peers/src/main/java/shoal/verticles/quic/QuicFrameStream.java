@@ -29,9 +29,9 @@ import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
+import shoal.verticles.peer.PooledBuffer;
 
 /** A stream of frames on one QUIC stream. */
 final class QuicFrameStream implements FrameStream {

@@ -16,8 +16,8 @@ import shoal.codec.relay.RelayUpkeep;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.driver.StateMachineDriver;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.AddressScopes;
+import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.RelayRegistration;
 
 /** The relays that this process was told to use, with a {@link RelayUpkeep} for each. On the endpoint's event loop. */

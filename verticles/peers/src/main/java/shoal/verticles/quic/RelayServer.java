@@ -170,7 +170,10 @@ final class RelayServer implements RelayHandle {
         }
         Entry to = find(mark);
         if (to == null || to.address == null) {
-            underlay.send(NatDatagramCodec.begin(NatDatagramCodec.UNKNOWN, from.ticket, mark, NatDatagramCodec.link(bytes), 0), sender);
+            underlay.send(
+                    NatDatagramCodec.begin(
+                            NatDatagramCodec.UNKNOWN, from.ticket, mark, NatDatagramCodec.link(bytes), 0),
+                    sender);
         } else {
             // A copy, because the datagram is a slice of a large receive buffer that a slow receiver would pin.
             ByteBuf copy = NatDatagramCodec.allocate(bytes.readableBytes()).writeBytes(bytes);
@@ -219,7 +222,9 @@ final class RelayServer implements RelayHandle {
             underlay.succeedLater(promise);
         } else {
             underlay.write(
-                    NatDatagramCodec.readdress(datagram, NatDatagramCodec.DELIVER, to.ticket, routing.mark()), to.address, promise);
+                    NatDatagramCodec.readdress(datagram, NatDatagramCodec.DELIVER, to.ticket, routing.mark()),
+                    to.address,
+                    promise);
         }
     }
 }

@@ -113,7 +113,9 @@ final class RelaySession implements RelayHandle {
     }
 
     void bound(ByteBuf bytes) {
-        if (seal == null || NatDatagramCodec.counter(bytes) <= answered || !seal.holds(bytes, NatDatagramCodec.BOUND_SEALED_BYTES)) {
+        if (seal == null
+                || NatDatagramCodec.counter(bytes) <= answered
+                || !seal.holds(bytes, NatDatagramCodec.BOUND_SEALED_BYTES)) {
             return;
         }
         answered = NatDatagramCodec.counter(bytes);

@@ -176,7 +176,9 @@ final class UdpOverTcpTunnels {
         public void carry(ByteBuf datagram, ChannelPromise promise) {
             int size = datagram.readableBytes();
             if (channel.isWritable() && size <= MAX_DATAGRAM_BYTES) {
-                channel.write(NatDatagramCodec.allocate(2 + size).writeShort(size).writeBytes(datagram), channel.voidPromise());
+                channel.write(
+                        NatDatagramCodec.allocate(2 + size).writeShort(size).writeBytes(datagram),
+                        channel.voidPromise());
             }
             underlay.flushLater(channel);
             datagram.release();

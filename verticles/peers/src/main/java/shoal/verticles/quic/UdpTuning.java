@@ -214,8 +214,8 @@ final class UdpTuning {
             // The dialling codec comes last, since a connect travels from the tail.
             Future<ChannelHandler> dialling = client.codec(context, id, metrics);
             return super.channelHandler(context, id, metrics)
-                    .compose(accepting -> dialling.map(codec ->
-                            tuned(sending, underlay, new PacketDemultiplexer(ids, accepting, strangers), accepting, codec)));
+                    .compose(accepting -> dialling.map(codec -> tuned(
+                            sending, underlay, new PacketDemultiplexer(ids, accepting, strangers), accepting, codec)));
         }
     }
 

@@ -83,7 +83,8 @@ public final class Sleepers extends VerticleBase {
         bus.answerLocally(BusAddresses.NEED_NODES, wish -> need(wish.waits()));
         peers.onPeer(peer -> askOffer(peer, OFFER_TIMEOUT));
         bus.listen(BusAddresses.SWARM_READY, ready -> {
-            computed = ready.stages().stream().map(LifecycleMessage.StageOf::node).collect(Collectors.toSet());
+            computed =
+                    ready.stages().stream().map(LifecycleMessage.StageOf::node).collect(Collectors.toSet());
             driver.feed(new Waking.Input.Ready());
             // A node may have connected before it could answer.
             peers.connected().onSuccess(all -> all.forEach(peer -> askOffer(peer, OFFER_TIMEOUT)));
@@ -94,7 +95,8 @@ public final class Sleepers extends VerticleBase {
             }
             poll();
         });
-        bus.listen(BusAddresses.MEMBERS_DISCONNECTED, removed -> removed.machines().forEach(offers::remove));
+        bus.listen(
+                BusAddresses.MEMBERS_DISCONNECTED, removed -> removed.machines().forEach(offers::remove));
         return Future.succeededFuture();
     }
 

@@ -49,7 +49,8 @@ class DhtVerticleTest {
                     .await();
             error.set(0);
             log.awaitLine("the clock jumped by -86... s.*");
-            ProviderRecord own = bus.ask(BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(DhtKeys.cluster("c")))
+            ProviderRecord own = bus.ask(
+                            BusAddresses.FIND_PROVIDERS, new DhtMessage.FindProviders(DhtKeys.cluster("c")))
                     .await()
                     .records()
                     .getFirst()

@@ -26,7 +26,8 @@ class SavedRoutingTableTest {
     void isReadAgainOnlyInItsOwnSwarm() throws IOException {
         read().with(contacts(0, 3), 100).write();
         assertEquals(contacts(0, 3), read().contacts());
-        assertEquals(List.of(), SavedRoutingTable.read(store, "other", BOOTSTRAP).contacts());
+        assertEquals(
+                List.of(), SavedRoutingTable.read(store, "other", BOOTSTRAP).contacts());
         assertEquals(
                 List.of(),
                 SavedRoutingTable.read(store, "c", List.of(new Endpoint("elsewhere", 1)))

@@ -219,7 +219,9 @@ final class MembershipTest {
         assertEquals(ErrorCode.NOT_ALLOWED, answer(porch, attic, StreamKind.DHT));
         assertEquals(
                 cellar.book.roster(),
-                LocalSwarmRecords.open(directory.resolve("cellar")).orElseThrow().roster());
+                LocalSwarmRecords.open(directory.resolve("cellar"))
+                        .orElseThrow()
+                        .roster());
     }
 
     @Test
@@ -303,12 +305,13 @@ final class MembershipTest {
 
         String text = Files.readString(SwarmFile.in(store));
         Files.writeString(SwarmFile.in(store), "\uFEFF" + text.replace("\n", "\r\n"), StandardCharsets.UTF_16LE);
-        assertEquals(owner.book.roster(), LocalSwarmRecords.open(store).orElseThrow().roster());
+        assertEquals(
+                owner.book.roster(), LocalSwarmRecords.open(store).orElseThrow().roster());
         for (String damaged :
                 List.of("", "[]", text.substring(0, 99), text.replace("\"roster\" : \"", "\"roster\" : \"AAAA"))) {
             Files.writeString(SwarmFile.in(store), damaged);
-            String said =
-                    assertThrows(IOException.class, () -> LocalSwarmRecords.open(store)).getMessage();
+            String said = assertThrows(IOException.class, () -> LocalSwarmRecords.open(store))
+                    .getMessage();
             assertTrue(said.contains("swarm.json cannot be used") && said.contains("Restore it"), said);
         }
     }
@@ -336,8 +339,12 @@ final class MembershipTest {
 
         owner.book.models().save();
 
-        assertTrue(
-                LocalSwarmRecords.open(store).orElseThrow().models().list().find("gone").isPresent());
+        assertTrue(LocalSwarmRecords.open(store)
+                .orElseThrow()
+                .models()
+                .list()
+                .find("gone")
+                .isPresent());
     }
 
     /** The porch was off while the attic became an administrator and admitted the cellar, and knows only machines that are gone. */
@@ -365,7 +372,8 @@ final class MembershipTest {
     void noAdministratorIsAppointedWhileAMemberIsNotKnownToFollowThem() throws Exception {
         admit("attic", Right.COMPUTE);
         Files.delete(owner.book.folder().resolve("versions.json"));
-        LocalSwarmRecords upgraded = LocalSwarmRecords.open(directory.resolve("owner")).orElseThrow();
+        LocalSwarmRecords upgraded =
+                LocalSwarmRecords.open(directory.resolve("owner")).orElseThrow();
         assertEquals(
                 List.of("attic"),
                 upgraded.toUpgrade().stream().map(Member::name).toList());
@@ -396,7 +404,8 @@ final class MembershipTest {
         Machine porch = start("porch");
         porch.peers.connect(attic.peers.contact()).await();
         porch.await(takes(anns));
-        LocalSwarmRecords restarted = LocalSwarmRecords.open(directory.resolve("porch")).orElseThrow();
+        LocalSwarmRecords restarted =
+                LocalSwarmRecords.open(directory.resolve("porch")).orElseThrow();
         assertTrue(takes(anns).test(restarted));
         assertFalse(takes(bens).test(restarted));
         assertThrows(IllegalStateException.class, () -> add(attic, "Eve", true));
@@ -428,7 +437,8 @@ final class MembershipTest {
     @Test
     void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
-        var exchange = new PersonLinks(attic.peers, attic.book, new LegacyRecordMessages(vertx.getOrCreateContext(), attic.book));
+        var exchange = new PersonLinks(
+                attic.peers, attic.book, new LegacyRecordMessages(vertx.getOrCreateContext(), attic.book));
         var wish = new PageAccessMessage.RedeemLink(add(owner, "Ann", false), "iPhone");
         String key = exchange.redeem(wish).await().key();
         assertEquals(

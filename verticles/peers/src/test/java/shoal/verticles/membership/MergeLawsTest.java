@@ -87,7 +87,9 @@ final class MergeLawsTest {
         assertEquals(merge.apply(merge.apply(a, b), c), merge.apply(a, merge.apply(b, c)));
         assertEquals(a, merge.apply(a, a));
         assertEquals(
-                Map.of(), cards.merge(Map.of(), PageAddressBook.offerOf(a), cards.book.self()), "nobody speaks for another");
+                Map.of(),
+                cards.merge(Map.of(), PageAddressBook.offerOf(a), cards.book.self()),
+                "nobody speaks for another");
     }
 
     private void change(LocalSwarmRecords at, Random random) throws IOException {

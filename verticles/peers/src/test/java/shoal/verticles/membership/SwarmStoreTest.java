@@ -120,7 +120,8 @@ final class SwarmStoreTest {
         Books.removeModel(desk, "tales");
         LocalSwarmRecords attic = Books.join(desk, directory.resolve("attic"), 2);
 
-        LocalSwarmRecords founder = open(atEachWrite(laptop, store -> store.foundSuccessor(Books.CHARTER), "Ann Ben tales"));
+        LocalSwarmRecords founder =
+                open(atEachWrite(laptop, store -> store.foundSuccessor(Books.CHARTER), "Ann Ben tales"));
         for (LocalSwarmRecords each : List.of(
                 Books.join(founder, attic.store(), 3), founder, Books.join(founder, directory.resolve("new"), 4))) {
             assertEquals("Ben tutor", Books.contents(each));

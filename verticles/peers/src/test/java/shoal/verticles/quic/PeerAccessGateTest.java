@@ -142,8 +142,8 @@ final class PeerAccessGateTest {
 
     @Test
     void aMemberBehindAForwarderHasItsOwnRightAndIsNotLocal() throws IOException {
-        var gate =
-                new PeerAccessGate(Identity.create().nodeId(), settings("ann", Role.NODE, null, QuicEndpoint.PROTOCOL, MEMBERS));
+        var gate = new PeerAccessGate(
+                Identity.create().nodeId(), settings("ann", Role.NODE, null, QuicEndpoint.PROTOCOL, MEMBERS));
         var said = new QuicPeer.Said(
                 Role.NODE, "", List.of(), Hash256.ZERO, new Introduction(List.of(), MEMBERS.membership()), "");
         assertEquals(

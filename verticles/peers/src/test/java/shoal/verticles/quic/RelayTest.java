@@ -53,8 +53,8 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.RelayRegistration;
@@ -296,7 +296,9 @@ class RelayTest {
         var spent = new CountDownLatch(1);
         ofB.passes = from(relay).and(packet -> {
             if (Homes.is(NatDatagramCodec.BOUND, packet)
-                    && (packet.content().slice().getByte(NatDatagramCodec.BIND_SEALED_BYTES) & NatDatagramCodec.IS_SPENT) != 0) {
+                    && (packet.content().slice().getByte(NatDatagramCodec.BIND_SEALED_BYTES)
+                                    & NatDatagramCodec.IS_SPENT)
+                            != 0) {
                 spent.countDown();
             }
             return true;

@@ -40,7 +40,11 @@ public final class AuditVerticle extends VerticleBase {
     /** @param aroundKernels lets a test stand between the auditor and its kernels */
     @SuppressWarnings("NullAway.Init") // the auditor needs the verticle's Vertx
     public AuditVerticle(
-            PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store, UnaryOperator<Kernels> aroundKernels) {
+            PeerNetwork endpoint,
+            CommandBus bus,
+            Profile profile,
+            ModelFileStore store,
+            UnaryOperator<Kernels> aroundKernels) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

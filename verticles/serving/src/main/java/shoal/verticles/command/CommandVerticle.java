@@ -137,11 +137,15 @@ public final class CommandVerticle extends VerticleBase {
             case Command.Trace trace -> bus.ask(BusAddresses.TRACE, trace);
             case Command.LoadShard load -> {
                 bus.tell(BusAddresses.LOADING, load);
-                yield bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
+                yield bus.ask(
+                        BusAddresses.LOAD_SHARD,
+                        new StageMessage.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
             }
             case Command.UnloadShard unload -> bus.ask(BusAddresses.UNLOAD_SHARD, unload);
             case Command.ExecuteTask task ->
-                bus.ask(BusAddresses.EXECUTE_TASK, new StageMessage.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
+                bus.ask(
+                        BusAddresses.EXECUTE_TASK,
+                        new StageMessage.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
             case Command.StandBy stand -> bus.ask(BusAddresses.STAND_BY, stand);
             case Command.ShareExperts order -> bus.ask(BusAddresses.SHARE_EXPERTS, order);
             case Command.Generate generate -> bus.ask(BusAddresses.GENERATE, generate);

@@ -41,15 +41,15 @@ import shoal.verticles.coordinator.groups.TensorParallelAssignments;
 import shoal.verticles.coordinator.groups.TensorParallelStatus;
 import shoal.verticles.coordinator.images.ImageInputPipeline;
 import shoal.verticles.coordinator.images.ProjectorFinder;
-import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.model.DraftModel;
+import shoal.verticles.coordinator.model.DraftModelFinder;
 import shoal.verticles.coordinator.model.DraftThread;
-import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.model.ModelFinder;
 import shoal.verticles.coordinator.model.ModelOrigin;
-import shoal.verticles.coordinator.model.DraftModelFinder;
-import shoal.verticles.coordinator.nodes.NodeCommandClient;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.placement.PrefillNodeFinder;
 import shoal.verticles.coordinator.requests.EngineDriver;
 import shoal.verticles.coordinator.requests.PlainPromptHandler;
@@ -168,7 +168,8 @@ public final class CoordinatorVerticle extends VerticleBase {
 
         var images = new ImageInputPipeline(environment, vertx, endpoint, profile, projectors, driver);
         bus.listen(BusAddresses.WAITING, news -> waitingReason = news.reason());
-        new RequestPreprocessor(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason).start();
+        new RequestPreprocessor(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason)
+                .start();
         new PlainPromptHandler(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
         prediction.answer(bus);
         var status = new SwarmStatus(
@@ -373,6 +374,8 @@ public final class CoordinatorVerticle extends VerticleBase {
 
     private List<StatusMessage.GroupState> groups() {
         Pipeline through = driver.ready();
-        return through == null ? List.of() : TensorParallelStatus.of(upkeep.groups().formed(), through);
+        return through == null
+                ? List.of()
+                : TensorParallelStatus.of(upkeep.groups().formed(), through);
     }
 }

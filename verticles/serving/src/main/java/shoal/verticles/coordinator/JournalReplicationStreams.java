@@ -69,7 +69,8 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     private boolean stopped;
     private long lookupNanos = System.nanoTime();
 
-    JournalReplicationStreams(PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset, CoordinatorDriver driver) {
+    JournalReplicationStreams(
+            PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset, CoordinatorDriver driver) {
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;

@@ -42,25 +42,25 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.LifecycleMessage;
-import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
-import shoal.verticles.coordinator.groups.TensorParallelPlanning;
 import shoal.verticles.coordinator.groups.TensorParallelAssignments;
 import shoal.verticles.coordinator.groups.TensorParallelController;
-import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.groups.TensorParallelPlanning;
 import shoal.verticles.coordinator.model.ModelFinder;
-import shoal.verticles.coordinator.nodes.NodeCommandClient;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.HeartbeatMonitor;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.coordinator.placement.ExpertAssignments;
 import shoal.verticles.coordinator.placement.PlacementService;
 import shoal.verticles.coordinator.placement.ShardLoadClient;
 import shoal.verticles.coordinator.prefixes.QuicKvTransport;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
-import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.BackoffTimer;
+import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Tells the coordinator what happens to nodes, and carries out its plans and loads. One event loop. */
@@ -231,7 +231,8 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         Pipeline through = driver.accepting();
         return through == null
                 ? null
-                : TensorParallelPlanning.Layout.of(known(), through, state().upkeep().sequences());
+                : TensorParallelPlanning.Layout.of(
+                        known(), through, state().upkeep().sequences());
     }
 
     /** How layers would be placed now, and what each node is worth. @throws CommandException if the model is not known yet */
@@ -424,7 +425,8 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
             case UpkeepEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
             case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes, state().idleBounds());
             case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
-            case UpkeepEffect.Waiting(String reason) -> bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(reason, false));
+            case UpkeepEffect.Waiting(String reason) ->
+                bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(reason, false));
             case UpkeepEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
             case UpkeepEffect.Try _, UpkeepEffect.TryWithAnswers _, UpkeepEffect.Use _, UpkeepEffect.Suspend _ ->
@@ -542,7 +544,9 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         for (int shard = 0; shard < way.cut().size(); shard++) {
             LayerRange layers = way.cut().get(shard);
             stages.add(new LifecycleMessage.StageOf(way.nodes().get(shard), layers));
-            planned.holders().get(shard).stream().skip(1).forEach(node -> spares.add(new LifecycleMessage.StageOf(node, layers)));
+            planned.holders().get(shard).stream()
+                    .skip(1)
+                    .forEach(node -> spares.add(new LifecycleMessage.StageOf(node, layers)));
         }
         bus.tell(BusAddresses.SWARM_READY, new LifecycleMessage.SwarmReady(known.name(), stages, spares));
         groups.review();

@@ -240,7 +240,9 @@ public final class HolderSource implements ExpertSource {
                 int first = (int) (range.offset() / file.pieceLength());
                 int last = (int) ((range.end() - 1) / file.pieceLength());
                 network.bus()
-                        .tell(BusAddresses.FETCH_FIRST, new TransferMessage.FetchFirst(file.piecesRoot(), first, last - first + 1));
+                        .tell(
+                                BusAddresses.FETCH_FIRST,
+                                new TransferMessage.FetchFirst(file.piecesRoot(), first, last - first + 1));
             }
         }
         return network.store()

@@ -237,7 +237,8 @@ public final class NodeExperts {
      * @param limits null if the experts are mapped
      * @return null for a dense stage, and on a device
      */
-    public @Nullable HeldStage open(StageMessage.OpenStage wish, ModelFile file, @Nullable Limits limits) throws IOException {
+    public @Nullable HeldStage open(StageMessage.OpenStage wish, ModelFile file, @Nullable Limits limits)
+            throws IOException {
         ExpertRegistry whole = ExpertRegistry.of(file.header());
         ExpertRegistry experts = whole.within(wish.layers());
         if (experts.isEmpty() || !pages()) {

@@ -228,7 +228,8 @@ public final class GroupVerticle extends VerticleBase {
     /** What a leader and its helpers compare. A corrected model has the steps of Shoal 0.5, and other numbers. */
     static Hash256 agreement(Hash256 schedule, Gguf header) {
         return Corrections.applyTo(header)
-                ? Hash256.sha256(CorrectedModelMark.marked(schedule.toHex(), true).getBytes(StandardCharsets.UTF_8))
+                ? Hash256.sha256(
+                        CorrectedModelMark.marked(schedule.toHex(), true).getBytes(StandardCharsets.UTF_8))
                 : schedule;
     }
 

@@ -65,7 +65,9 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
         this.rank = rank;
         this.kernels = kernels;
         this.unwanted = unwanted;
-        if (checked(new TransferMessage.Part.Header()).filter(StoredFile::isWhole).isEmpty()) {
+        if (checked(new TransferMessage.Part.Header())
+                .filter(StoredFile::isWhole)
+                .isEmpty()) {
             fetch(new TransferMessage.Part.Header());
         }
         file = ModelFile.openSparse(

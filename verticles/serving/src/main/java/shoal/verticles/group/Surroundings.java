@@ -17,7 +17,8 @@ import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ModelFileStore;
 
 /** What all of a node's groups share. */
-record Surroundings(Context context, PeerNetwork peers, CommandBus bus, ModelFileStore store, GroupHost host, MeshPort port) {
+record Surroundings(
+        Context context, PeerNetwork peers, CommandBus bus, ModelFileStore store, GroupHost host, MeshPort port) {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /** Where the members above a rank listen. Each host is the one that this node's own QUIC packets reach. */

@@ -209,7 +209,8 @@ final class ExpertServer implements AutoCloseable {
         return network.bus()
                 .ask(BusAddresses.ASK_UPLOAD, new TransferMessage.AskUpload(uploadName(peer), bytes))
                 .compose(turn -> sending.get()
-                        .andThen(_ -> network.bus().tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(turn.ticket()))));
+                        .andThen(_ -> network.bus()
+                                .tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(turn.ticket()))));
     }
 
     private static String uploadName(NodeId peer) {

@@ -157,8 +157,8 @@ final class ShareKeeper {
     }
 
     /** In the order in which they are fetched. */
-    private List<TransferMessage.Part> wanted(@Nullable StoredFile file, Command.@Nullable ShareExperts order, boolean holds)
-            throws IOException {
+    private List<TransferMessage.Part> wanted(
+            @Nullable StoredFile file, Command.@Nullable ShareExperts order, boolean holds) throws IOException {
         var parts = new ArrayList<TransferMessage.Part>();
         ExpertShare own = node.ownShare();
         if (holds || own != null && !own.isEmpty() && order != null) {
@@ -174,8 +174,8 @@ final class ShareKeeper {
                 (order == null ? List.<Integer>of() : order.privateLayers())
                         .stream()
                                 .filter(stage.layers()::contains)
-                                .forEach(layer -> parts.add(
-                                        new TransferMessage.Part.Experts(new LayerRange(layer, layer), ExpertShare.ALL)));
+                                .forEach(layer -> parts.add(new TransferMessage.Part.Experts(
+                                        new LayerRange(layer, layer), ExpertShare.ALL)));
                 if (own == null) {
                     parts.add(new TransferMessage.Part.Experts(stage.layers(), ExpertShare.ALL));
                 }

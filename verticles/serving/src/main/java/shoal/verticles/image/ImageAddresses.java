@@ -43,7 +43,8 @@ public final class ImageAddresses {
         try {
             return download(WebAddress.parse(text));
         } catch (IOException failure) {
-            throw new MalformedException(HttpDownloadClient.reason(failure) + "; send the picture as a data URL", failure);
+            throw new MalformedException(
+                    HttpDownloadClient.reason(failure) + "; send the picture as a data URL", failure);
         }
     }
 

@@ -67,7 +67,8 @@ record AuditTranscriptService(PeerNetwork endpoint, Profile profile, StageRegist
                         question,
                         task.term().model(),
                         file,
-                        StageRegistry.orderOf(host.order(), stage.stage().source().header()),
+                        StageRegistry.orderOf(
+                                host.order(), stage.stage().source().header()),
                         stage.stage().cacheFormat());
     }
 

@@ -18,7 +18,8 @@ final class ExpertPagingReporter {
     private final FrameStream coordinator;
     private long lastNanos;
 
-    private ExpertPagingReporter(Context context, StageExpertPaging paging, Command.ExecuteTask task, FrameStream coordinator) {
+    private ExpertPagingReporter(
+            Context context, StageExpertPaging paging, Command.ExecuteTask task, FrameStream coordinator) {
         this.context = context;
         this.paging = paging;
         this.task = task;

@@ -53,9 +53,9 @@ import shoal.verticles.bus.StageMessage;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.FrameStream;
-import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.trace.Tracer;
 
 /**
@@ -148,7 +148,8 @@ public final class InferenceStageVerticle extends VerticleBase {
                 wish -> (wish.coming() == null ? compute.run(() -> host.open(wish)) : openComing(wish))
                         .onSuccess(_ -> slices.opened())
                         .onFailure(this::endIfLost)
-                        .map(shard -> new StageMessage.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
+                        .map(shard ->
+                                new StageMessage.StageOpened(shard.layers(), shard.memoryBytes(), shard.kernels())));
         bus.listen(BusAddresses.FILE_DAMAGED, this::damaged);
         bus.listen(BusAddresses.CACHES_CLEARED, _ -> compute.execute(shelf::dropOrphans));
         followDraftModels();
@@ -179,7 +180,8 @@ public final class InferenceStageVerticle extends VerticleBase {
             receipts.trace(wish.seconds(), System.nanoTime());
             return Future.succeededFuture(new Result.Receipts(receipts.all()));
         });
-        bus.answerLocally(BusAddresses.LOADED, _ -> vertx.executeBlocking(() -> new StageMessage.Loaded(host.loaded())));
+        bus.answerLocally(
+                BusAddresses.LOADED, _ -> vertx.executeBlocking(() -> new StageMessage.Loaded(host.loaded())));
         return Future.succeededFuture();
     }
 

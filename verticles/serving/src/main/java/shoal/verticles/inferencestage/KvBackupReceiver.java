@@ -31,7 +31,11 @@ final class KvBackupReceiver {
     private @Nullable KvBackupSource source;
 
     KvBackupReceiver(
-            FrameStream stream, StageRegistry host, ComputeThread compute, KvBackupStore store, Predicate<Stage> isInUse) {
+            FrameStream stream,
+            StageRegistry host,
+            ComputeThread compute,
+            KvBackupStore store,
+            Predicate<Stage> isInUse) {
         this.isInUse = isInUse;
         this.stream = stream;
         this.host = host;

@@ -281,7 +281,8 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
         try {
             KvPageCopyEndpoints.copy(
                     memory.shape(),
-                    KvPageCopyEndpoints.reader(runs.stream().map(run -> run.pages.pages()).toList()),
+                    KvPageCopyEndpoints.reader(
+                            runs.stream().map(run -> run.pages.pages()).toList()),
                     memory::copyFrom,
                     from,
                     positions,

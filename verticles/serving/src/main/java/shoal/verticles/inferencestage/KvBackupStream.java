@@ -28,7 +28,10 @@ final class KvBackupStream {
         this.stream = stream;
         paced = stream.peer().has(Feature.URGENCY) && stream.peer().crossesNetwork()
                 ? new StateMachineDriver<>(
-                        vertx, new PacedFrames(StateMachineDriver.nowNanos()), new PacedFrames.Input.Tick(), this::carryOut)
+                        vertx,
+                        new PacedFrames(StateMachineDriver.nowNanos()),
+                        new PacedFrames.Input.Tick(),
+                        this::carryOut)
                 : null;
         stream.onFrame(frame -> {
             if (frame instanceof Frame.Refused refusal) {

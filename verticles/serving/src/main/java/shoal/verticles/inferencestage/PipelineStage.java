@@ -129,7 +129,8 @@ final class PipelineStage implements AutoCloseable {
         copies = new KvBackupFrameBuilder(stage, sequences, ledger, shelf.maxBytes());
         this.shelf = shelf;
         this.stage = stage;
-        this.rows = new ActivationBuffers(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
+        this.rows =
+                new ActivationBuffers(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
         this.drafting = isSection ? null : MtpDrafting.of(stage);
         this.transcript = new StageAuditTranscripts(stage);
         this.early = new EagerDecodeStep(stage, rows::output);
@@ -501,7 +502,9 @@ final class PipelineStage implements AutoCloseable {
 
     /** As {@link KvBackupFrameBuilder#next}; nothing while the sequences still lack layers. */
     KvBackupFrameBuilder.Batch nextCopies(Command.ExecuteTask task, String order, long mostBytes) {
-        return waiting.isEmpty() ? copies.next(task, order, mostBytes) : new KvBackupFrameBuilder.Batch(List.of(), true);
+        return waiting.isEmpty()
+                ? copies.next(task, order, mostBytes)
+                : new KvBackupFrameBuilder.Batch(List.of(), true);
     }
 
     /** Of such tokens all take about as long: there is little to attend to yet. */

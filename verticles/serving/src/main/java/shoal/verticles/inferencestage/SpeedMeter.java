@@ -22,7 +22,11 @@ public final class SpeedMeter {
     private int measuredNext;
 
     /** @param book null not to measure @param requireSound throws if a stage must not compute */
-    SpeedMeter(@Nullable MeasuredSpeedStore book, NodeDevices devices, Supplier<List<Open>> open, Consumer<Stage> requireSound) {
+    SpeedMeter(
+            @Nullable MeasuredSpeedStore book,
+            NodeDevices devices,
+            Supplier<List<Open>> open,
+            Consumer<Stage> requireSound) {
         this.book = book;
         this.devices = devices;
         this.open = open;

@@ -493,7 +493,8 @@ public final class StageRegistry implements AutoCloseable {
             StageMessage.PendingBytes coming = wish.coming();
             DownloadingTensors tensors = coming == null
                     ? null
-                    : new DownloadingTensors(file, wish.layers(), coming, early != null && computing.readsWeightsInPlace());
+                    : new DownloadingTensors(
+                            file, wish.layers(), coming, early != null && computing.readsWeightsInPlace());
             TensorSource source = tensors == null ? file : tensors;
             Stage stage = Architectures.open(
                     overlaid.over(cache == null ? source : new PagedModel(source, cache)),
@@ -636,7 +637,8 @@ public final class StageRegistry implements AutoCloseable {
         return whole.shard();
     }
 
-    private Open opened(StageMessage.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable HeldStage held) {
+    private Open opened(
+            StageMessage.OpenStage wish, ModelFile file, Stage stage, long needed, @Nullable HeldStage held) {
         return new Open(
                 new StageMessage.LoadedShard(
                         wish.shardId(),

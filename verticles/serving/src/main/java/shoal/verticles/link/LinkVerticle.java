@@ -75,8 +75,11 @@ public final class LinkVerticle extends VerticleBase {
         if (wanted == null) {
             return Future.succeededFuture();
         }
-        TransferMessage.Part part = file.isProvisional() ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Rest();
-        return bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
+        TransferMessage.Part part =
+                file.isProvisional() ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Rest();
+        return bus.ask(
+                        BusAddresses.FETCH,
+                        new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     wanted.whole().accept(fetched);
                     return fetched;

@@ -19,8 +19,8 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.ModelChangeRequest;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.hub.ModelResolver;
 import shoal.verticles.hub.ResolveListener;
@@ -39,7 +39,10 @@ record AdapterImport(ModelsContext host, String name, ModelFiles original, Model
         }
         var made = new ArrayList<Path>();
         Path header = host.bus()
-                .await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(original.weights(), new TransferMessage.Part.Header())))
+                .await(host.bus()
+                        .ask(
+                                BusAddresses.FETCH,
+                                ModelShareFetch.part(original.weights(), new TransferMessage.Part.Header())))
                 .path();
         try (ModelFile model = ServedModel.openHeader(header)) {
             Path adapter = names.adapter().isEmpty() ? null : make(names.adapter(), true, model, made);

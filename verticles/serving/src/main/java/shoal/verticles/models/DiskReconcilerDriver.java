@@ -251,11 +251,13 @@ final class DiskReconcilerDriver {
             case Chore.FreeSources(Hash256 root) -> disk.freeSources(root);
             case Chore.Note(Hash256 root, String name) -> disk.claim(root, name);
             case Chore.Bring(ModelFiles files, boolean isKept) -> {
-                ModelShareFetch holding =
-                        holdings.get(files.root()) instanceof ModelShareFetch begun ? begun : new ModelShareFetch(host, files);
+                ModelShareFetch holding = holdings.get(files.root()) instanceof ModelShareFetch begun
+                        ? begun
+                        : new ModelShareFetch(host, files);
                 holdings.put(files.root(), holding);
                 tellWebSeeds();
-                ModelsContext.startThread("model-share", () -> driver.feed(new Input.Brought(files, holding.bring(isKept))));
+                ModelsContext.startThread(
+                        "model-share", () -> driver.feed(new Input.Brought(files, holding.bring(isKept))));
             }
             case Chore.Release(ModelFiles files) -> {
                 if (holdings.remove(files.root()) instanceof ModelShareFetch holding) {

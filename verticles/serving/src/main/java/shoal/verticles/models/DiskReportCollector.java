@@ -1,8 +1,5 @@
 package shoal.verticles.models;
 
-import java.util.function.Consumer;
-import java.util.function.BiConsumer;
-import java.util.concurrent.ConcurrentHashMap;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
@@ -12,8 +9,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -63,7 +63,8 @@ final class DiskReportCollector {
     record Heard(String machine, String report) {}
 
     /** It blocks. */
-    DiskReportCollector(Context context, PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Callable<DiskReport> own)
+    DiskReportCollector(
+            Context context, PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Callable<DiskReport> own)
             throws IOException {
         this.bus = bus;
         this.context = context;
@@ -127,8 +128,8 @@ final class DiskReportCollector {
     }
 
     void spread() {
-        context.runOnContext(_ ->
-                GossipTargets.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, false, _ -> {}))));
+        context.runOnContext(_ -> GossipTargets.audience(peers, book)
+                .onSuccess(all -> all.forEach(peer -> exchange(peer, false, _ -> {}))));
     }
 
     /** Asks the members that are not known to be off, which also brings the lists into step. It blocks. */
@@ -200,7 +201,8 @@ final class DiskReportCollector {
                 .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
                 .compose(answer -> context.executeBlocking(() -> take(peer, answer, replied), false))
                 .compose(differs -> differs && !isSecond
-                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id()).transform(_ -> exchange(peer, true, replied))
+                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id())
+                                .transform(_ -> exchange(peer, true, replied))
                         : Future.<Void>succeededFuture())
                 .onFailure(failure -> LOG.debug("no models from {}: {}", peer, failure.getMessage()));
     }

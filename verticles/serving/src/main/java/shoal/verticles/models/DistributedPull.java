@@ -37,14 +37,16 @@ final class DistributedPull {
     private final String name;
     private final StreamingHashPass pass;
 
-    DistributedPull(ModelsContext host, PullHandle pull, RemoteGgufReader remote, List<ModelFiles.Origin> origins, Gguf header)
+    DistributedPull(
+            ModelsContext host, PullHandle pull, RemoteGgufReader remote, List<ModelFiles.Origin> origins, Gguf header)
             throws IOException {
         this.host = host;
         this.pull = pull;
         this.header = header;
         pieces = Pieces.of(remote.size());
         name = pull.note().name().shown();
-        pass = new StreamingHashPass(remote, origins, host.disk().downloads().resolve(ModelEntry.fileOf(name, 0) + ".share"));
+        pass = new StreamingHashPass(
+                remote, origins, host.disk().downloads().resolve(ModelEntry.fileOf(name, 0) + ".share"));
     }
 
     /**
@@ -82,13 +84,13 @@ final class DistributedPull {
                                 seen.report().memoryBytes()))
                         .toList());
         if (shares.isEmpty() || piecesOf(List.of()).sizeIn(pieces) > host.disk().room()) {
-            throw new IOException(
-                    name + " needs " + DiskSpaceCheck.format(pieces.length()) + " in whole layers, and there is room for "
-                            + machines.stream()
-                                    .map(seen -> DiskSpaceCheck.format(seen.report().roomBytes()) + " on "
-                                            + seen.member().name())
-                                    .collect(Collectors.joining(", "))
-                            + ". Remove a model (shoal rm), allow more (shoal config set disk), or add a machine.");
+            throw new IOException(name + " needs " + DiskSpaceCheck.format(pieces.length())
+                    + " in whole layers, and there is room for "
+                    + machines.stream()
+                            .map(seen -> DiskSpaceCheck.format(seen.report().roomBytes()) + " on "
+                                    + seen.member().name())
+                            .collect(Collectors.joining(", "))
+                    + ". Remove a model (shoal rm), allow more (shoal config set disk), or add a machine.");
         }
         return shares;
     }

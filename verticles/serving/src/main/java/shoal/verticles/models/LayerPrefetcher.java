@@ -215,7 +215,11 @@ final class LayerPrefetcher {
     }
 
     private void fetch(ModelFiles files, TransferMessage.Part part, Coming layers) throws IOException {
-        host.bus().await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(files.weights(), new TransferMessage.Part.Header())));
+        host.bus()
+                .await(host.bus()
+                        .ask(
+                                BusAddresses.FETCH,
+                                ModelShareFetch.part(files.weights(), new TransferMessage.Part.Header())));
         StoredFile here = host.store().find(files.root()).orElseThrow();
         Bitfield pieces = RequiredPieces.of(here, part).pieces();
         long lacking = pieces.minus(here.verified()).sizeIn(here.metainfo().pieces());

@@ -56,7 +56,8 @@ record LegacyModelList(ModelsContext host, PeerNetwork peers) {
     private void list(SwarmModel model, Frame.FileEntry weights, Frame.@Nullable FileEntry projector)
             throws IOException {
         Path header = host.bus()
-                .await(host.bus().ask(BusAddresses.FETCH, ModelShareFetch.part(weights, new TransferMessage.Part.Header())))
+                .await(host.bus()
+                        .ask(BusAddresses.FETCH, ModelShareFetch.part(weights, new TransferMessage.Part.Header())))
                 .path();
         ModelFiles files = LocalModelFiles.whole(
                 header,

@@ -41,10 +41,10 @@ import shoal.verticles.disk.FileLink;
 import shoal.verticles.hub.DownloadOwnership;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.progress.Progress;
-import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.GgufListing;
-import shoal.verticles.store.SplitGgufView;
+import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.store.SplitGgufView;
 import shoal.verticles.store.StoredFile;
 
 /** The files of the swarm's models on this machine, in the store and outside it. It is thread-safe, and all methods block. */
@@ -85,7 +85,8 @@ final class LocalModelFiles {
         }
     }
 
-    LocalModelFiles(ModelFileStore store, CommandBus bus, ModelListRecord book, Map<String, String> variables) throws IOException {
+    LocalModelFiles(ModelFileStore store, CommandBus bus, ModelListRecord book, Map<String, String> variables)
+            throws IOException {
         this.store = store;
         this.bus = bus;
         this.book = book;
@@ -199,7 +200,8 @@ final class LocalModelFiles {
         register(claim);
         bus.tell(
                 BusAddresses.FILE_STORED,
-                new TransferMessage.FileStored(whole.piecesRoot(), whole.infoHash().hash(), whole.name(), whole.length()));
+                new TransferMessage.FileStored(
+                        whole.piecesRoot(), whole.infoHash().hash(), whole.name(), whole.length()));
         return entryOf(whole);
     }
 

@@ -125,7 +125,8 @@ final class ModelAvailabilityCheck {
     private String askHub(ModelFiles files, String ifLate) {
         var trouble = new CompletableFuture<String>();
         Thread.ofVirtual().name("hub-probe").start(() -> {
-            try (var remote = new RemoteGgufReader(host.variables(), files.origins().subList(0, 1), _ -> {}, _ -> {})) {
+            try (var remote =
+                    new RemoteGgufReader(host.variables(), files.origins().subList(0, 1), _ -> {}, _ -> {})) {
                 remote.read(remote.size() - 1, 1);
                 trouble.complete("");
             } catch (IOException | RuntimeException failure) {

@@ -26,7 +26,12 @@ import shoal.verticles.progress.Progress;
  * Carries out clients' requests to pull, copy and remove models. Each begins and ends with a survey, so it sees what others changed,
  * and they see its result. It blocks.
  */
-record ModelListChangeHandler(ModelsContext host, DiskReportCollector disks, PullDriver pulls, DiskReconcilerDriver keeper, LayerPrefetcher deliveries) {
+record ModelListChangeHandler(
+        ModelsContext host,
+        DiskReportCollector disks,
+        PullDriver pulls,
+        DiskReconcilerDriver keeper,
+        LayerPrefetcher deliveries) {
     private static final long FOLLOW_NANOS = 200_000_000;
 
     void carryOut(ModelChangeRequest order) throws IOException {

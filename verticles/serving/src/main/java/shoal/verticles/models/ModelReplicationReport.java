@@ -9,8 +9,8 @@ import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.Survey;
-import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.order.Reply;
 
 /** Tells people which machines have each model, and which of them it could not do without. */

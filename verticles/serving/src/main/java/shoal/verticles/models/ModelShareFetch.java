@@ -159,8 +159,9 @@ final class ModelShareFetch {
         Pieces pieces = here.metainfo().pieces();
         Bitfield missing = Bitfield.none(pieces.count());
         for (LayerRange layers : share) {
-            missing = missing.or(
-                    RequiredPieces.of(here, new TransferMessage.Part.Layers(layers)).pieces().minus(here.verified()));
+            missing = missing.or(RequiredPieces.of(here, new TransferMessage.Part.Layers(layers))
+                    .pieces()
+                    .minus(here.verified()));
         }
         if (missing.isEmpty()) {
             return;

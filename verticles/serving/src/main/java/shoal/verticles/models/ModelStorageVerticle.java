@@ -87,7 +87,8 @@ public final class ModelStorageVerticle extends VerticleBase {
                 Frame.Delivery.class::isInstance,
                 stream -> stream.onFrame(frame -> onThread(() -> deliveries.answer(stream.peer(), Delivery.of(frame)))
                         .onSuccess(answer -> stream.send(answer.toFrame()).onSuccess(_ -> stream.end()))
-                        .onFailure(failure -> stream.refuse(CommandException.codeOf(failure), ModelsContext.reason(failure)))));
+                        .onFailure(failure ->
+                                stream.refuse(CommandException.codeOf(failure), ModelsContext.reason(failure)))));
         var changes = new ModelListChangeHandler(host, disks, pulls, keeper, deliveries);
         bus.answerLocally(
                 BusAddresses.CHANGE_MODELS,
@@ -113,8 +114,8 @@ public final class ModelStorageVerticle extends VerticleBase {
         bus.answerLocally(BusAddresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
         bus.answerLocally(
                 BusAddresses.COPIES,
-                all -> onThread(
-                        () -> ModelReplicationReport.of(book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
+                all -> onThread(() -> ModelReplicationReport.of(
+                        book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
         bus.listen(BusAddresses.FILE_GONE, _ -> {
             keeper.fileChanged();
             changed(true);
@@ -172,8 +173,8 @@ public final class ModelStorageVerticle extends VerticleBase {
                 context.runOnContext(_ -> result.complete(value));
             } catch (Exception | Error failure) {
                 if (!stopped) {
-                    context.runOnContext(_ ->
-                            result.fail(new CommandException(CommandException.codeOf(failure), ModelsContext.reason(failure))));
+                    context.runOnContext(_ -> result.fail(
+                            new CommandException(CommandException.codeOf(failure), ModelsContext.reason(failure))));
                 }
             }
         });

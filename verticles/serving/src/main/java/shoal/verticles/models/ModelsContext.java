@@ -15,7 +15,8 @@ import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.store.ModelFileStore;
 
 /** What this package's classes use of their machine. */
-record ModelsContext(LocalSwarmRecords book, CommandBus bus, ModelFileStore store, LocalModelFiles disk, Environment environment) {
+record ModelsContext(
+        LocalSwarmRecords book, CommandBus bus, ModelFileStore store, LocalModelFiles disk, Environment environment) {
     Map<String, String> variables() {
         return environment.variables();
     }

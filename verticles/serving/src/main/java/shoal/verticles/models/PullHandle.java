@@ -47,7 +47,13 @@ final class PullHandle implements ResolveListener {
     }
 
     /** @param isLeftOver whether the last process has left it, so that no client waits for a refusal */
-    PullHandle(long number, ModelsContext host, PersistentJsonList<Note> notes, Note note, boolean isLeftOver, Consumer<Pulls.Input> pulls) {
+    PullHandle(
+            long number,
+            ModelsContext host,
+            PersistentJsonList<Note> notes,
+            Note note,
+            boolean isLeftOver,
+            Consumer<Pulls.Input> pulls) {
         this.number = number;
         this.host = host;
         this.notes = notes;

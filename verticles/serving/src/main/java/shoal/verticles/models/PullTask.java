@@ -42,7 +42,12 @@ final class PullTask {
     private final String file;
 
     /** @param promised what this machine's pulls have set aside */
-    PullTask(ModelsContext host, DiskReportCollector disks, PullHandle pull, Set<String> origins, LongSupplier promised) {
+    PullTask(
+            ModelsContext host,
+            DiskReportCollector disks,
+            PullHandle pull,
+            Set<String> origins,
+            LongSupplier promised) {
         this.host = host;
         this.disks = disks;
         this.pull = pull;

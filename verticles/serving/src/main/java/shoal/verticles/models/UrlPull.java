@@ -19,14 +19,15 @@ import shoal.verticles.hub.DiskSpaceCheck;
 import shoal.verticles.hub.EarlyHeaderCheck;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.progress.Progress;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.HttpDownloadClient;
-import shoal.verticles.web.HttpDownloadResponse;
 
 /** Downloads a model from another server than the hub. */
-record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck header) implements ResumableDownload.Target {
+record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck header)
+        implements ResumableDownload.Target {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** @param origins bound the address and its redirects, unless the machine's user asks. Only that user's requests carry logins */
@@ -49,7 +50,8 @@ record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck h
             new ResumableDownload(web, WebAddress.parse(LinkText.clean(name.typed())), TIMEOUT, 0, this)
                     .run(new RetryPolicy(ResumableDownload.ATTEMPTS, Thread::sleep, pull));
         } catch (IOException failure) {
-            throw new IOException(name.shown() + " cannot be downloaded: " + HttpDownloadClient.reason(failure), failure);
+            throw new IOException(
+                    name.shown() + " cannot be downloaded: " + HttpDownloadClient.reason(failure), failure);
         }
         Files.move(partial, target, StandardCopyOption.REPLACE_EXISTING);
         Files.delete(validator());

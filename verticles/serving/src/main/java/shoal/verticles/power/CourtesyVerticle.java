@@ -84,7 +84,8 @@ public final class CourtesyVerticle extends VerticleBase {
 
     private void holds(List<StageMessage.LoadedShard> shards, Hash256 changed) {
         long before = heldBytes;
-        heldBytes = shards.stream().mapToLong(StageMessage.LoadedShard::memoryBytes).sum();
+        heldBytes =
+                shards.stream().mapToLong(StageMessage.LoadedShard::memoryBytes).sum();
         feed(new Courtesy.Input.Holds(heldBytes));
         if (isInUse && heldBytes < before) {
             // The system would keep weights that were read so often, and swap the user's programs out for them.

@@ -113,7 +113,8 @@ public final class KvCacheRetention {
                             .map(each -> each.onChange(review))
                             .toList();
                     peers.onPeer(older::purge);
-                    bus.answerLocally(BusAddresses.SWEEP_CACHES, _ -> vertx.executeBlocking(KvCacheRetention.this::sweep));
+                    bus.answerLocally(
+                            BusAddresses.SWEEP_CACHES, _ -> vertx.executeBlocking(KvCacheRetention.this::sweep));
                 }
                 vertx.setPeriodic(
                         1000 * Math.min(SWEEP_SECONDS, profile.prefix().maxAgeSeconds()),

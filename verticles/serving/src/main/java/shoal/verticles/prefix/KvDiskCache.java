@@ -246,8 +246,9 @@ final class KvDiskCache implements KvDiskQuota.Caches {
     synchronized void use(List<Entry> chain, UnaryOperator<KvCacheFileName> change) throws IOException {
         for (Entry entry : chain.reversed()) {
             if (!entry.isMade()) { // A seeder would hash a made file again after each use.
-                KvCacheFileName label =
-                        entry.label().equals(KvCacheFileName.NONE) ? new KvCacheFileName(owner(null), false, 0) : entry.label();
+                KvCacheFileName label = entry.label().equals(KvCacheFileName.NONE)
+                        ? new KvCacheFileName(owner(null), false, 0)
+                        : entry.label();
                 folder.mark(entry, change.apply(label), nextUse());
             }
         }

@@ -43,7 +43,13 @@ final class KvFileExchange {
     private final Map<Hash256, Long> expiries = new HashMap<>();
     private final Map<Hash256, LongConsumer> arriving = new HashMap<>();
 
-    KvFileExchange(Context context, PeerNetwork peers, CommandBus bus, ModelFileStore store, PrefixStore shelf, WorkerExecutor workers) {
+    KvFileExchange(
+            Context context,
+            PeerNetwork peers,
+            CommandBus bus,
+            ModelFileStore store,
+            PrefixStore shelf,
+            WorkerExecutor workers) {
         this.context = context;
         this.peers = peers;
         this.bus = bus;

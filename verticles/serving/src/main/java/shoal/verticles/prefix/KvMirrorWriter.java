@@ -44,7 +44,8 @@ final class KvMirrorWriter {
     }
 
     /** Completes when the disk has all that the backup will give. */
-    Future<?> mirror(KvMessage.MirrorBackup wish, SpareKvBackups backups, KvCacheOwner owner, KvProgressReporter progress) {
+    Future<?> mirror(
+            KvMessage.MirrorBackup wish, SpareKvBackups backups, KvCacheOwner owner, KvProgressReporter progress) {
         var mirror = new Mirror(wish, backups, owner, progress);
         if (!wish.writes()) {
             return worker.executeBlocking(mirror::stored, false);
@@ -173,7 +174,12 @@ final class KvMirrorWriter {
                     owner,
                     true,
                     file -> KvPageCopyEndpoints.copy(
-                            shape, KvPageCopyEndpoints.reader(runs), file.pagesFrom(from), from, to, _ -> progress.advanced()));
+                            shape,
+                            KvPageCopyEndpoints.reader(runs),
+                            file.pagesFrom(from),
+                            from,
+                            to,
+                            _ -> progress.advanced()));
             LOG.info(
                     "layers {}: another node's prefix of {} tokens has its second copy here, from its KV backup",
                     layers,

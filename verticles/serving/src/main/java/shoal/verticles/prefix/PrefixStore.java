@@ -318,7 +318,8 @@ public final class PrefixStore {
                 header.layers(),
                 owner,
                 isMirror ? KvDiskCache.Purpose.MIRROR : KvDiskCache.Purpose.FIRST_COPY);
-        try (KvDiskCache.Reservation room = reserve(wish, PrefixWriter.sizeBytes(header), firstPosition(header, wish))) {
+        try (KvDiskCache.Reservation room =
+                reserve(wish, PrefixWriter.sizeBytes(header), firstPosition(header, wish))) {
             Path written = write(kept.temporary(PrefixWriter.UNFINISHED), header, content);
             try {
                 return take(written, room);
@@ -336,7 +337,9 @@ public final class PrefixStore {
             var related = new HashMap<Path, Relation>();
             match.chains.stream()
                     .filter(chain -> chain.positions()
-                            >= Math.min(KvTransferPlanner.LEAST_CONTINUED, wish.prompt().positions()))
+                            >= Math.min(
+                                    KvTransferPlanner.LEAST_CONTINUED,
+                                    wish.prompt().positions()))
                     .collect(Collectors.toMap(
                             PrefixChain::layers,
                             chain -> chain,

@@ -158,8 +158,8 @@ public final class PrefixVerticle extends VerticleBase {
                         .map(done);
             case KvMessage.Seed seed ->
                 bus.ask(BusAddresses.SPARE_BACKUPS, true)
-                        .compose(backups ->
-                                append(seed.append(), new LocalKvLookup(seed, kind(seed.subject()), backups, shelf), asker))
+                        .compose(backups -> append(
+                                seed.append(), new LocalKvLookup(seed, kind(seed.subject()), backups, shelf), asker))
                         .map(PageMessage::toFrame);
             case KvMessage.Renew(Hash256 root) -> {
                 exchange.renew(root);
@@ -250,7 +250,8 @@ public final class PrefixVerticle extends VerticleBase {
 
     private Future<StageSessions> sessions(PrefixMessage.Place place, NodeId coordinator) {
         return bus.ask(
-                BusAddresses.STAGE_SESSIONS, new StageMessage.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
+                BusAddresses.STAGE_SESSIONS,
+                new StageMessage.StageOfPipeline(place.pipeline(), place.stage(), coordinator));
     }
 
     private PrefixMessage.Found find(PrefixMessage.Subject subject, boolean onlyMade) throws IOException {

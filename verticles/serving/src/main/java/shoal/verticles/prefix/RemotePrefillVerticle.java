@@ -206,7 +206,8 @@ public final class RemotePrefillVerticle extends VerticleBase {
             long begun = System.nanoTime();
             bus.ask(
                             BusAddresses.WHOLE_MODEL,
-                            new StageMessage.AskWholeModel(model, request.cache().equals(CacheFormat.INT8.label())))
+                            new StageMessage.AskWholeModel(
+                                    model, request.cache().equals(CacheFormat.INT8.label())))
                     .compose(whole -> worker.executeBlocking(() -> compute(request, whole), false))
                     .onComplete(_ -> {
                         prefilling = false;

@@ -38,14 +38,14 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StageMessage;
-import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.bus.StartupMilestone;
+import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.experts.NodeExperts;
@@ -277,8 +277,9 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private Future<Result.ShardReady> fetch(Command.LoadShard command, Hash256 hash, String name) {
         List<Endpoint> strangers = openLink(command.link());
-        Function<TransferMessage.Part, TransferMessage.FetchFile> wish = part ->
-                new TransferMessage.FetchFile(hash, name, List.of(), part, command.size(), null, strangers).as(command.urgency());
+        Function<TransferMessage.Part, TransferMessage.FetchFile> wish =
+                part -> new TransferMessage.FetchFile(hash, name, List.of(), part, command.size(), null, strangers)
+                        .as(command.urgency());
         if (experts == null) {
             return fetchLayers(command, hash, name, strangers);
         }
@@ -391,7 +392,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     shard.awaitWith(store.arrival(
                             news.piecesRoot(),
                             (first, count) -> bus.tell(
-                                    BusAddresses.FETCH_FIRST, new TransferMessage.FetchFirst(news.piecesRoot(), first, count))));
+                                    BusAddresses.FETCH_FIRST,
+                                    new TransferMessage.FetchFirst(news.piecesRoot(), first, count))));
                     shard.awaitHeader();
                     Header header = readHeader(shard.command, shard.path(), shard::holds, news.piecesRoot());
                     var wish = new StageMessage.OpenStage(
@@ -440,7 +442,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         return hash == null
                 ? null
-                : new LocalFileFinder(store, profile.store().lookInPaths(), ExternalModelScanner.allowedBy(environment, profile))
+                : new LocalFileFinder(
+                                store,
+                                profile.store().lookInPaths(),
+                                ExternalModelScanner.allowedBy(environment, profile))
                         .joinedSet(name, hash);
     }
 
@@ -527,7 +532,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** Its layers are open, and all of the file is here: this is broadcast. */
-    private Future<Result.ShardReady> readyOf(Command.LoadShard command, StoredFile file, StageMessage.StageOpened opened) {
+    private Future<Result.ShardReady> readyOf(
+            Command.LoadShard command, StoredFile file, StageMessage.StageOpened opened) {
         return vertx.executeBlocking(() -> {
                     if (command.layers() == null) { // Only now is it known that a whole file is computed with.
                         store.integrity().use(file.piecesRoot(), file.verified());
@@ -619,10 +625,13 @@ public final class ShardLoaderVerticle extends VerticleBase {
         bus.tell(
                 BusAddresses.MILESTONE,
                 new LifecycleMessage.Reached(
-                        StartupMilestone.LOAD_ANNOUNCED, "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
+                        StartupMilestone.LOAD_ANNOUNCED,
+                        "broadcast SHARD_LOADED { shard_id: " + command.shardId() + " }"));
         Hash256 key = DhtKeys.layers(command.overlays().identity(header.modelRoot()), header.layers());
         announced.put(new Loaded(command.overlays().identity(file.piecesRoot()), header.layers()), key);
-        bus.ask(BusAddresses.ANNOUNCE, new DhtMessage.Announce(key, file.piecesRoot().toBytes()))
+        bus.ask(
+                        BusAddresses.ANNOUNCE,
+                        new DhtMessage.Announce(key, file.piecesRoot().toBytes()))
                 .onFailure(failure -> LOG.debug("layers not announced: {}", failure.toString()));
     }
 

@@ -60,7 +60,8 @@ public final class ClusterStateVerticle extends VerticleBase {
             feed(new ResidencyInput.Tick());
         });
         bus.answerLocally(
-                BusAddresses.CLUSTER_STATE, look -> later(() -> look).compose(this::look).compose(_ -> later(this::clusterState)));
+                BusAddresses.CLUSTER_STATE,
+                look -> later(() -> look).compose(this::look).compose(_ -> later(this::clusterState)));
         peers.onStream(
                 StreamKind.MEMBERS,
                 Frame.Residency.class::isInstance,

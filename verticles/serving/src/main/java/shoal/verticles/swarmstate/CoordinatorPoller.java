@@ -168,7 +168,8 @@ final class CoordinatorPoller {
     }
 
     private Future<?> ask(NodeId coordinator) {
-        return CoordinatorHttpClient.get(peers, coordinator, "/v1/models", "", ASK_TIMEOUT, CoordinatorHttpClient.USUAL_BYTES)
+        return CoordinatorHttpClient.get(
+                        peers, coordinator, "/v1/models", "", ASK_TIMEOUT, CoordinatorHttpClient.USUAL_BYTES)
                 .onSuccess(list -> {
                     unanswered.remove(coordinator);
                     tell(coordinator, cards(coordinator, list));

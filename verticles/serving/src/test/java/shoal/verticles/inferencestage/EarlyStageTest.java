@@ -121,7 +121,8 @@ class EarlyStageTest {
         public void layersReady(int count) {}
 
         StageMessage.OpenStage wish() {
-            return new StageMessage.OpenStage(path, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null, this);
+            return new StageMessage.OpenStage(
+                    path, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null, this);
         }
     }
 
@@ -167,7 +168,8 @@ class EarlyStageTest {
 
     /** What a stage says that has all layers from the beginning. */
     private List<Integer> undisturbed() throws IOException {
-        var whole = new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null);
+        var whole =
+                new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null);
         try (var host = new StageRegistry(profile.compute())) {
             host.open(whole);
             try (PipelineStage stage = pipeline(host.find(Hash256.ZERO, new LayerRange(0, LAYERS - 1)))) {
@@ -387,7 +389,8 @@ class EarlyStageTest {
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
         Future<StageMessage.StageOpened> opening = bus.ask(BusAddresses.OPEN_STAGE, file.wish());
         Result.TaskAccepted accepted = await(bus.ask(
-                BusAddresses.EXECUTE_TASK, new StageMessage.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
+                BusAddresses.EXECUTE_TASK,
+                new StageMessage.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
         assertTrue(accepted.fresh());
         assertFalse(opening.isComplete(), "it has taken work before all layers were there");
 

@@ -380,7 +380,8 @@ class StageNodeTest {
             }
         };
         var wish = new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(1), 0, null, coming);
-        var failure = assertThrows(CompletionException.class, () -> await(first.bus.ask(BusAddresses.OPEN_STAGE, wish)));
+        var failure =
+                assertThrows(CompletionException.class, () -> await(first.bus.ask(BusAddresses.OPEN_STAGE, wish)));
         assertEquals("of this test", failure.getCause().getMessage());
         assertNull(first.host.find(Hash256.ZERO, LAYERS.get(1)));
     }

@@ -75,8 +75,8 @@ class StageRegistryTest {
             assertEquals(alone, host.room(stage));
         }
         long weights;
-        try (var host =
-                new StageRegistry(profile.set("compute.contextLength=20000").read().compute())) {
+        try (var host = new StageRegistry(
+                profile.set("compute.contextLength=20000").read().compute())) {
             assertTrue(host.open(wish).memoryBytes() <= 2_000_000);
             Stage stage = host.find(Hash256.ZERO, layers);
             weights = stage.memory().weightsBytes();
@@ -101,8 +101,10 @@ class StageRegistryTest {
             experts = ExpertRegistry.of(model.header());
             size = model.sizeBytes();
         }
-        var first = new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, 0), null, null, null);
-        var second = new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(1, 1), null, null, null);
+        var first =
+                new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, 0), null, null, null);
+        var second =
+                new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(1, 1), null, null, null);
         long limit = 2 * ExpertSlots.leastBytes(experts);
         try (var host = new StageRegistry(
                 new ProfileReader().set("compute.expertBytes=" + limit).read().compute())) {

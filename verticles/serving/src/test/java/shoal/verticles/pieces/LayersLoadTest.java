@@ -259,7 +259,8 @@ class LayersLoadTest {
             var all = new LayerRange(0, 7);
             var loading = node.bus.ask(
                     BusAddresses.LOAD_SHARD,
-                    new StageMessage.WithCache<>(new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
+                    new StageMessage.WithCache<>(
+                            new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);

@@ -63,12 +63,12 @@ import shoal.codec.wire.Right;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.StoreFileMover;
 import shoal.verticles.store.ModelFileStore;
+import shoal.verticles.store.StoreFileMover;
 import shoal.verticles.store.StoredFile;
 
 /** The rules for conversations' files, with a real store and a real swarm's records. */
@@ -333,8 +333,8 @@ final class KvDiskCacheTest {
     void aMachineThatNeverStandsByKeepsOnlyTheLayersThatItIsGiven() throws IOException {
         Path laptop = directory.resolve("laptop");
         Identity owner = LocalSwarmRecords.machineKey(directory);
-        var member =
-                new Member(1, LocalSwarmRecords.machineKey(laptop).nodeId(), "laptop", Right.COMPUTE, false, false, List.of());
+        var member = new Member(
+                1, LocalSwarmRecords.machineKey(laptop).nodeId(), "laptop", Right.COMPUTE, false, false, List.of());
         var roster = new SwarmRecords(book.roster().with(member).sign(owner), List.of());
         book = new SwarmStore(laptop)
                 .admitted(

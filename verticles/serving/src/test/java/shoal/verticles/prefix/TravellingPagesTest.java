@@ -270,8 +270,10 @@ class TravellingPagesTest {
     void eachTurnIsWrittenAndMirroredOnce(@TempDir Path folder) throws IOException {
         var kind = new StateKind(Hash256.ZERO, "order", "f16");
         var settings = new Profile.Prefix(null, 60, 16, null);
-        var desk = new PrefixStore(folder, folder.resolve("desk"), settings, new KvRetentionPolicy() {}, Assertions::fail);
-        var laptop = new PrefixStore(folder, folder.resolve("laptop"), settings, new KvRetentionPolicy() {}, Assertions::fail);
+        var desk =
+                new PrefixStore(folder, folder.resolve("desk"), settings, new KvRetentionPolicy() {}, Assertions::fail);
+        var laptop = new PrefixStore(
+                folder, folder.resolve("laptop"), settings, new KvRetentionPolicy() {}, Assertions::fail);
         SequenceMemory memory = whole.openSequence();
         for (int to : List.of(32, 48, 80)) {
             int from = memory.length();

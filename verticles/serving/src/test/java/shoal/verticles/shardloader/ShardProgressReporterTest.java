@@ -66,6 +66,7 @@ class ShardProgressReporterTest {
     }
 
     private static TransferMessage.FetchProgress news(long verified, long size) {
-        return new TransferMessage.FetchProgress(Hash256.sha256(new byte[0]), "stories.gguf", verified, size, 1_000, Map.of());
+        return new TransferMessage.FetchProgress(
+                Hash256.sha256(new byte[0]), "stories.gguf", verified, size, 1_000, Map.of());
     }
 }

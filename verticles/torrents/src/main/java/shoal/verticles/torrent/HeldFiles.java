@@ -107,7 +107,8 @@ final class HeldFiles {
                                 .compose(_ -> send.apply(lease.bytes()))
                                 .andThen(_ -> lease.release()))
                         .onSuccess(_ -> sentBytes += bytes)
-                        .andThen(_ -> bus.tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(given.ticket()))));
+                        .andThen(_ ->
+                                bus.tell(BusAddresses.UPLOAD_SENT, new TransferMessage.UploadSent(given.ticket()))));
     }
 
     /** A process that only fetches has no piece server, and may still upload unless a limit is set. */

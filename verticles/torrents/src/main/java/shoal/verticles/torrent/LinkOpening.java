@@ -28,9 +28,9 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.hub.TorrentModelSelector;
-import shoal.verticles.store.V1TorrentUpgrade;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.store.V1TorrentUpgrade;
 
 /**
  * Finds out which files a link means, and begins them in the store. Shoal's peers and torrent clients are asked at
@@ -154,7 +154,8 @@ final class LinkOpening {
                             .filter(Objects::nonNull)
                             .distinct()
                             .forEach(hash -> bus.tell(
-                                    BusAddresses.FILE_DESCRIBED, new TransferMessage.FileDescribed(hash, stored.metainfo())));
+                                    BusAddresses.FILE_DESCRIBED,
+                                    new TransferMessage.FileDescribed(hash, stored.metainfo())));
                     return stored.metainfo().named(file.name());
                 });
     }
@@ -243,7 +244,9 @@ final class LinkOpening {
             long timer = vertx.setPeriodic(TICK_MILLIS, id -> {
                 boolean hasSource = !swarm.connections.sessions().isEmpty()
                         || !swarm.link().webSeeds().isEmpty();
-                if (hasSource && StateMachineDriver.nowNanos() > until && !swarm.metadata.isFetchingLayer(file.root())) {
+                if (hasSource
+                        && StateMachineDriver.nowNanos() > until
+                        && !swarm.metadata.isFetchingLayer(file.root())) {
                     vertx.cancelTimer(id);
                     LOG.info(
                             "[TORRENT] No peer gives the v2 tree of {}. Its pieces are checked by SHA-1, and the whole file by its v2 hash before it is used.",
@@ -267,7 +270,12 @@ final class LinkOpening {
                         : bus.ask(
                                         BusAddresses.FETCH,
                                         new TransferMessage.FetchFile(
-                                                hash, name, List.of(), new TransferMessage.Part.Metadata(), size, folder))
+                                                hash,
+                                                name,
+                                                List.of(),
+                                                new TransferMessage.Part.Metadata(),
+                                                size,
+                                                folder))
                                 .compose(begun -> onWorker(() -> stored(hash, name)
                                         .or(() -> store.find(begun.piecesRoot()))
                                         .orElseThrow()

@@ -62,7 +62,11 @@ final class TorrentSwarm {
     private long uploaded;
     private long downloaded;
 
-    TorrentSwarm(TorrentLink link, TorrentNetwork network, HeldFiles files, Map<Hash256, TransferMessage.FetchOpened> running) {
+    TorrentSwarm(
+            TorrentLink link,
+            TorrentNetwork network,
+            HeldFiles files,
+            Map<Hash256, TransferMessage.FetchOpened> running) {
         this.link = link;
         this.network = network;
         this.files = files;
@@ -149,7 +153,8 @@ final class TorrentSwarm {
         Set<TorrentPeerSink> before = Set.copyOf(fetches.keySet());
         fetches.clear();
         for (Binding binding : bindings.values()) {
-            TransferMessage.FetchOpened fetch = running.get(binding.held.metainfo().piecesRoot());
+            TransferMessage.FetchOpened fetch =
+                    running.get(binding.held.metainfo().piecesRoot());
             if (fetch != null
                     && fetch.file().pieces().equals(binding.span.stored())
                     && fetches.putIfAbsent(fetch.sources(), binding.span) == null

@@ -78,7 +78,8 @@ public final class TorrentVerticle extends VerticleBase {
     }
 
     /** For a command that wants one torrent: the store's other files are never announced or served. */
-    public static TorrentVerticle forLinks(Environment environment, ModelFileStore store, CommandBus bus, Profile profile) {
+    public static TorrentVerticle forLinks(
+            Environment environment, ModelFileStore store, CommandBus bus, Profile profile) {
         return new TorrentVerticle(environment, store, bus, profile, List.of(), false);
     }
 

@@ -17,9 +17,9 @@ import shoal.codec.bittorrent.PeerMessage;
 import shoal.codec.bittorrent.PeerMessage.Block;
 import shoal.codec.metainfo.Pieces;
 import shoal.verticles.driver.StateMachineDriver;
+import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.TorrentPeer;
 import shoal.verticles.peer.TorrentPeerSink;
-import shoal.verticles.peer.PooledBuffer;
 
 /** One peer as a source of one fetch: it cuts the fetch's long requests into blocks, and gathers the answers into runs again. */
 final class WireSource implements TorrentPeer {

@@ -43,8 +43,8 @@ public final class DatagramFuzz implements Fuzzed {
     }
 
     private byte[] datagram(byte type, byte[] payload) {
-        ByteBuf datagram =
-                NatDatagramCodec.begin(type, 1, routing.mark(), 1, payload.length).writeBytes(payload);
+        ByteBuf datagram = NatDatagramCodec.begin(type, 1, routing.mark(), 1, payload.length)
+                .writeBytes(payload);
         try {
             return ByteBufUtil.getBytes(datagram);
         } finally {
@@ -62,7 +62,9 @@ public final class DatagramFuzz implements Fuzzed {
                     for (InetSocketAddress from : List.of((InetSocketAddress) sender.getLocalSocketAddress(), tunnel)) {
                         for (byte[] datagram : Fuzzed.split(input)) {
                             underlay.read(new io.netty.channel.socket.DatagramPacket(
-                                    NatDatagramCodec.allocate(datagram.length).writeBytes(datagram), underlay.local(), from));
+                                    NatDatagramCodec.allocate(datagram.length).writeBytes(datagram),
+                                    underlay.local(),
+                                    from));
                         }
                         underlay.readComplete();
                     }

@@ -63,7 +63,8 @@ public final class RelayFuzz implements Fuzzed {
     }
 
     private static byte[] datagram(byte type, Mark to, byte[] payload) {
-        ByteBuf datagram = NatDatagramCodec.begin(type, 0, to, 1, payload.length).writeBytes(payload);
+        ByteBuf datagram =
+                NatDatagramCodec.begin(type, 0, to, 1, payload.length).writeBytes(payload);
         try {
             return ByteBufUtil.getBytes(datagram);
         } finally {

@@ -41,7 +41,8 @@ public final class PeerWireFuzz implements Fuzzed {
 
     public PeerWireFuzz() throws IOException {
         Profile profile = new ProfileReader().set("torrent.utp=false").read();
-        ModelFileStore store = ModelFileStore.open(Files.createTempDirectory(Path.of("."), "store"), BlockHasher.plain());
+        ModelFileStore store =
+                ModelFileStore.open(Files.createTempDirectory(Path.of("."), "store"), BlockHasher.plain());
         Loop.run(() -> {
             network = new TorrentNetwork(Environment.ofProcess(), Loop.VERTX, profile, List.of(), null);
             files = new HeldFiles(Loop.VERTX, store, CommandBus.install(Loop.VERTX), profile.upload());

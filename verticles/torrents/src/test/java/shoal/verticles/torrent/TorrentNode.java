@@ -62,7 +62,13 @@ public final class TorrentNode implements AutoCloseable {
                         QuicEndpoint.PROTOCOL)));
         await(vertx.deployVerticle(new PieceServerVerticle(endpoint, store, bus, profile, seeded)));
         await(vertx.deployVerticle(new PieceFetcherVerticle(
-                endpoint, store, bus, profile, origins, new HttpDownloadClient(Map.of(), new HubToken(Map.of())), List::of)));
+                endpoint,
+                store,
+                bus,
+                profile,
+                origins,
+                new HttpDownloadClient(Map.of(), new HubToken(Map.of())),
+                List::of)));
         torrents = new TorrentVerticle(Environment.ofProcess(), store, bus, profile, List.of())
                 .publishingOnly(name -> !name.equals(UNNAMED));
         await(vertx.deployVerticle(torrents));

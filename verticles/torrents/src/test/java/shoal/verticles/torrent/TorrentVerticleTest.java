@@ -59,8 +59,8 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.store.FileHasher;
-import shoal.verticles.store.TorrentMetadataCache;
 import shoal.verticles.store.StoredFile;
+import shoal.verticles.store.TorrentMetadataCache;
 
 /** Real sockets and stores, with clients that misbehave. TorrentClientsIT has the clients that people use. */
 class TorrentVerticleTest {
@@ -248,8 +248,8 @@ class TorrentVerticleTest {
                         ? new PeerMessage.Extended(1, payload.getBytes(StandardCharsets.UTF_8))
                         : message);
         TorrentNode taker = node();
-        Future<List<Metainfo>> first =
-                taker.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(bare(torrents.v1(), liar.address())));
+        Future<List<Metainfo>> first = taker.bus.ask(
+                BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(bare(torrents.v1(), liar.address())));
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": " + words);
         taker.open(bare(torrents.v1(), client(torrents.v1()).address()));
         assertArrived(await(taker.begin(await(first).getFirst())));
@@ -451,9 +451,10 @@ class TorrentVerticleTest {
         server.start();
         open.push(() -> server.stop(0));
         TorrentInfo info = folder(models(), new ByteWriter());
-        TransferMessage.FileFetched fetched = node().fetch(TorrentLink.parseMagnet("magnet:?xt=urn:btih:" + info.v1Hash()
-                        + "&ws=http://127.0.0.1:" + server.getAddress().getPort() + "/mirror")
-                .withInfo(info, Map.of()));
+        TransferMessage.FileFetched fetched = node().fetch(
+                        TorrentLink.parseMagnet("magnet:?xt=urn:btih:" + info.v1Hash() + "&ws=http://127.0.0.1:"
+                                        + server.getAddress().getPort() + "/mirror")
+                                .withInfo(info, Map.of()));
         assertArrived(fetched);
     }
 }

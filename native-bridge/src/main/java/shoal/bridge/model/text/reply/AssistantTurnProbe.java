@@ -1,10 +1,10 @@
 package shoal.bridge.model.text.reply;
 
+import static shoal.bridge.model.text.reply.ProbeConversations.TEXT;
+import static shoal.bridge.model.text.reply.ProbeConversations.THOUGHT;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.after;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.before;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.between;
-import static shoal.bridge.model.text.reply.ProbeConversations.TEXT;
-import static shoal.bridge.model.text.reply.ProbeConversations.THOUGHT;
 
 import java.util.List;
 import java.util.Map;
@@ -33,7 +33,8 @@ final class AssistantTurnProbe {
         prompt = samples.prompt();
         textTurn = samples.turn("", TEXT, List.of());
         ends = endTokens;
-        Optional<KnownReplySyntaxes.Tags> found = renderedThoughts().or(() -> KnownReplySyntaxes.thoughts(samples.source()));
+        Optional<KnownReplySyntaxes.Tags> found =
+                renderedThoughts().or(() -> KnownReplySyntaxes.thoughts(samples.source()));
         thinks = found.isPresent();
         thoughts = found.orElse(KnownReplySyntaxes.THINK);
     }
@@ -64,16 +65,21 @@ final class AssistantTurnProbe {
         String written = untilEnd(rest);
         if (!written.equals(rest)) {
             // Command R+ continues with the next turn without ending this one.
-            List<String> header = TemplateOutputDiff.tags(prompt.substring(untilEnd(prompt).length()));
+            List<String> header =
+                    TemplateOutputDiff.tags(prompt.substring(untilEnd(prompt).length()));
             return header.size() > 1 ? before(written, header.get(1)) : written;
         }
-        return TemplateOutputDiff.withoutSuffix(rest.stripTrailing(), after(textTurn, TEXT).strip());
+        return TemplateOutputDiff.withoutSuffix(
+                rest.stripTrailing(), after(textTurn, TEXT).strip());
     }
 
     /** Plain words are never taken for this marker, because the parser would drop them from the middle of an answer. */
     private String textClose() {
         String close = textTurn.contains(TEXT) ? untilEnd(after(textTurn, TEXT)).strip() : "";
-        return close.length() <= MAX_MARKER && TemplateOutputDiff.TAG.matcher(close).lookingAt() ? close : "";
+        return close.length() <= MAX_MARKER
+                        && TemplateOutputDiff.TAG.matcher(close).lookingAt()
+                ? close
+                : "";
     }
 
     private String untilEnd(String text) {
@@ -103,7 +109,9 @@ final class AssistantTurnProbe {
         } else {
             // Some templates keep thoughts only beside calls.
             turn = samples.turn(THOUGHT, "", List.of(Map.of(ProbeConversations.KEY, ProbeConversations.VALUE)));
-            close = TemplateOutputDiff.tags(after(turn, THOUGHT)).stream().findFirst().orElse("");
+            close = TemplateOutputDiff.tags(after(turn, THOUGHT)).stream()
+                    .findFirst()
+                    .orElse("");
         }
         String open = thoughtOpen(before(turn, THOUGHT));
         boolean found = turn.contains(THOUGHT)

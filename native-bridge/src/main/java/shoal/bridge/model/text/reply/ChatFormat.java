@@ -186,7 +186,8 @@ public final class ChatFormat {
         Dialect dialect = dialect(!tools.isEmpty());
         ReplyStart start = start(dialect.form, prompt, from);
         boolean isAnswer = start == ReplyStart.THOUGHT_OPENED && !grammar.isEmpty() && !closesThought(dialect, grammar);
-        return new ReplyParser(dialect.form, tools, isAnswer ? ReplyStart.NO_THOUGHT : start, ParserTolerance.of(grammar));
+        return new ReplyParser(
+                dialect.form, tools, isAnswer ? ReplyStart.NO_THOUGHT : start, ParserTolerance.of(grammar));
     }
 
     /** A caller's grammar that never closes the prompt's thought describes the answer, which must not be taken for a thought. */

@@ -91,7 +91,8 @@ final class JsonArguments implements ToolArgumentReader {
         if (in.waits()) {
             return false;
         }
-        String whole = python ? LiteralConverter.toJson(arguments.toString(), "").orElse("") : arguments.toString();
+        String whole =
+                python ? LiteralConverter.toJson(arguments.toString(), "").orElse("") : arguments.toString();
         JsonNode object = LiteralConverter.parse(whole);
         if (!object.isObject()) {
             breakOff(json);

@@ -63,7 +63,8 @@ record JsonSchemaTypes(Set<String> types, Map<String, JsonSchemaTypes> members) 
     String json(String text) {
         return LiteralConverter.toJson(text, "")
                 .filter(json -> {
-                    String type = LiteralConverter.parse(json).getNodeType().name().toLowerCase(Locale.ROOT);
+                    String type =
+                            LiteralConverter.parse(json).getNodeType().name().toLowerCase(Locale.ROOT);
                     return !allows("string") || !type.equals("string") && allows(type);
                 })
                 .orElseGet(() -> LiteralConverter.json(text));

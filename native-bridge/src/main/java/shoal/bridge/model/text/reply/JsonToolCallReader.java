@@ -27,10 +27,10 @@ final class JsonToolCallReader implements ToolCallReader {
         this.tagged = tagged;
         // The first keys must be a call's, so that an answer in JSON is not held back.
         String other = key(JsonToolCallSyntax.OTHER_KEYS) + "[^,{}\\[]{1,80}+," + GAP;
-        String name = key(JsonToolCallSyntax.NAME_KEYS) + "(?:\\{|" + QUOTE + "(?:" + Pattern.quote(ToolSignatures.NAMESPACE)
-                + ")?(?:" + tools.regex() + ")" + QUOTE + ")";
-        opening = Pattern.compile(
-                GAP + "(?=\\{" + GAP + "(?:" + other + "){0,3}(?:" + name + "|" + key(JsonToolCallSyntax.ARGUMENT_KEYS) + "))");
+        String name = key(JsonToolCallSyntax.NAME_KEYS) + "(?:\\{|" + QUOTE + "(?:"
+                + Pattern.quote(ToolSignatures.NAMESPACE) + ")?(?:" + tools.regex() + ")" + QUOTE + ")";
+        opening = Pattern.compile(GAP + "(?=\\{" + GAP + "(?:" + other + "){0,3}(?:" + name + "|"
+                + key(JsonToolCallSyntax.ARGUMENT_KEYS) + "))");
     }
 
     private static String key(Set<String> keys) {

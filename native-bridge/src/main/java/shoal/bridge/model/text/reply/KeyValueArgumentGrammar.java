@@ -28,7 +28,8 @@ final class KeyValueArgumentGrammar {
     private final ToolCallSyntax calls;
     private final KeyValueArgumentSyntax form;
 
-    KeyValueArgumentGrammar(GrammarBuilder rules, MarkerGrammar markers, ToolCallSyntax calls, KeyValueArgumentSyntax form) {
+    KeyValueArgumentGrammar(
+            GrammarBuilder rules, MarkerGrammar markers, ToolCallSyntax calls, KeyValueArgumentSyntax form) {
         this.rules = rules;
         this.markers = markers;
         this.calls = calls;
@@ -129,7 +130,9 @@ final class KeyValueArgumentGrammar {
     }
 
     private static String initial(Marker marker) {
-        return TemplateOutputDiff.units(marker.text().strip()).stream().findFirst().orElse("");
+        return TemplateOutputDiff.units(marker.text().strip()).stream()
+                .findFirst()
+                .orElse("");
     }
 
     private String nested(Schema schema) {

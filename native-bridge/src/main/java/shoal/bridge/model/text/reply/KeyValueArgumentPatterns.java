@@ -109,14 +109,18 @@ final class KeyValueArgumentPatterns {
         String follows = "(?=" + separator + GAP + anyOpen + "|" + end + ")";
         variants = form.variants().stream()
                 .map(each -> {
-                    String close = space(TemplateOutputDiff.leadingSpace(each.close().text()), LINE_START)
-                            + each.close().regex();
+                    String close =
+                            space(TemplateOutputDiff.leadingSpace(each.close().text()), LINE_START)
+                                    + each.close().regex();
                     // Without the tail's bracket, a bare value's last bracket could be the tail's.
                     String closed = each.close().text().isBlank() ? "(?!" + GAP + lastTag + ")" : "";
                     return new Variant(
                             each,
                             Pattern.compile(separator + "?" + GAP + open(each, exact)
-                                    + space(TemplateOutputDiff.trailingSpace(each.open().text()), "(?:[ \\t\\r]{0,64}+\\n)?")),
+                                    + space(
+                                            TemplateOutputDiff.trailingSpace(
+                                                    each.open().text()),
+                                            "(?:[ \\t\\r]{0,64}+\\n)?")),
                             Pattern.compile(close),
                             Pattern.compile(close + closed + follows),
                             Pattern.compile(close + close + follows),

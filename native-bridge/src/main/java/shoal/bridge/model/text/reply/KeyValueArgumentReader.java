@@ -5,8 +5,8 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.reply.KeyValueArgumentSyntax.Content;
 import shoal.bridge.model.text.reply.KeyValueArgumentPatterns.Variant;
+import shoal.bridge.model.text.reply.KeyValueArgumentSyntax.Content;
 import shoal.bridge.model.text.reply.TaggedValue.Doubt;
 
 /** Translates pairs of key and value into a JSON object. Strings are passed on as they grow, other values when they are whole. */

@@ -94,7 +94,12 @@ final class KnownReplySyntaxes {
     }
 
     private static ToolCallSyntax calls(
-            String open, String head, String tail, String separator, String close, @Nullable KeyValueArgumentSyntax pairs) {
+            String open,
+            String head,
+            String tail,
+            String separator,
+            String close,
+            @Nullable KeyValueArgumentSyntax pairs) {
         return new ToolCallSyntax(
                 Marker.of(open + head), Marker.of(tail), Marker.of(separator + head), Marker.of(close), pairs);
     }
@@ -106,8 +111,10 @@ final class KnownReplySyntaxes {
     }
 
     private static KeyValueArgumentSyntax keywordArguments() {
-        var pair = new KeyValueArgumentSyntax.Variant(Marker.of(KEY + "="), Marker.of(""), KeyValueArgumentSyntax.Content.LITERAL);
-        return new KeyValueArgumentSyntax(List.of(pair), Marker.of(", "), KeyValueArgumentSyntax.Notation.PYTHON, false);
+        var pair = new KeyValueArgumentSyntax.Variant(
+                Marker.of(KEY + "="), Marker.of(""), KeyValueArgumentSyntax.Content.LITERAL);
+        return new KeyValueArgumentSyntax(
+                List.of(pair), Marker.of(", "), KeyValueArgumentSyntax.Notation.PYTHON, false);
     }
 
     private static ReplySyntax harmony() {

@@ -67,7 +67,8 @@ final class LenientToolCallFinder {
     /** Some families announce their calls in plain words, such as {@code functools[}. */
     private static String words(ToolCallSyntax form) {
         String opening = TemplateOutputDiff.before(form.first().text(), "{");
-        return opening.contains(Marker.NAME) || !TemplateOutputDiff.tags(opening).isEmpty()
+        return opening.contains(Marker.NAME)
+                        || !TemplateOutputDiff.tags(opening).isEmpty()
                 ? Marker.NEVER
                 : Marker.unlessBlank(opening).regex();
     }

@@ -105,8 +105,9 @@ record Marker(List<String> spellings) {
     }
 
     private static String regex(String spelling, String names, UnaryOperator<String> tags) {
-        List<String> units =
-                TemplateOutputDiff.units(spelling).stream().filter(unit -> !unit.isBlank()).toList();
+        List<String> units = TemplateOutputDiff.units(spelling).stream()
+                .filter(unit -> !unit.isBlank())
+                .toList();
         List<String> parts = new ArrayList<>();
         for (int i = 0; i < units.size(); i++) {
             parts.add(

@@ -24,7 +24,12 @@ final class NestedArgumentReader implements ToolArgumentReader {
     }
 
     /** @param damaged is told when the tags do not pair up, or text stands between them */
-    NestedArgumentReader(KeyValueArgumentPatterns syntax, KeyValueArgumentPatterns.Variant variant, String key, JsonSchemaTypes type, Runnable damaged) {
+    NestedArgumentReader(
+            KeyValueArgumentPatterns syntax,
+            KeyValueArgumentPatterns.Variant variant,
+            String key,
+            JsonSchemaTypes type,
+            Runnable damaged) {
         this.syntax = syntax;
         this.variant = variant;
         this.damaged = damaged;

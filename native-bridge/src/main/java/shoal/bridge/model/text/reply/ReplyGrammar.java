@@ -125,8 +125,9 @@ final class ReplyGrammar {
 
     private String arguments(ToolDefinition tool) {
         KeyValueArgumentSyntax pairs = form.calls().pairs();
-        Function<Schema, String> object =
-                pairs == null ? this::jsonObject : new KeyValueArgumentGrammar(rules, markers, form.calls(), pairs)::arguments;
+        Function<Schema, String> object = pairs == null
+                ? this::jsonObject
+                : new KeyValueArgumentGrammar(rules, markers, form.calls(), pairs)::arguments;
         boolean bySchema = tool.strict() || responseSchema != null || choice.mode() == ToolChoice.Mode.REQUIRED;
         return rules.rule(
                 tool,

@@ -8,7 +8,12 @@ import java.util.stream.Stream;
  * @param thinks whether the template knows thoughts; a reply that begins with them is understood either way
  */
 record ReplySyntax(
-        boolean thinks, Marker thoughtOpen, Marker thoughtClose, Marker textOpen, Marker textClose, ToolCallSyntax calls) {
+        boolean thinks,
+        Marker thoughtOpen,
+        Marker thoughtClose,
+        Marker textOpen,
+        Marker textClose,
+        ToolCallSyntax calls) {
     Stream<Marker> markers() {
         return Stream.concat(Stream.of(thoughtOpen, thoughtClose, textOpen, textClose), calls.markers());
     }

@@ -42,7 +42,11 @@ final class TaggedValue {
     private Doubt doubt = Doubt.NONE;
 
     /** @param isExpected tells whether the tool has a parameter that the call has not given yet */
-    TaggedValue(KeyValueArgumentPatterns syntax, KeyValueArgumentPatterns.Variant variant, String key, Predicate<String> isExpected) {
+    TaggedValue(
+            KeyValueArgumentPatterns syntax,
+            KeyValueArgumentPatterns.Variant variant,
+            String key,
+            Predicate<String> isExpected) {
         this.syntax = syntax;
         this.variant = variant;
         this.key = key;

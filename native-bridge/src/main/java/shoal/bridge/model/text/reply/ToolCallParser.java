@@ -71,7 +71,9 @@ final class ToolCallParser implements ToolCallReader {
     void begin(String name) {
         out.add(new ReplyEvent.CallStart(name));
         json.setLength(0);
-        arguments = pairs == null ? new JsonArguments(form, name) : new KeyValueArgumentReader(pairs, tools.parameters(name));
+        arguments = pairs == null
+                ? new JsonArguments(form, name)
+                : new KeyValueArgumentReader(pairs, tools.parameters(name));
     }
 
     @Override

@@ -2,12 +2,12 @@ package shoal.bridge.model.text.reply;
 
 import static shoal.bridge.model.text.reply.Marker.KEY;
 import static shoal.bridge.model.text.reply.Marker.NAME;
+import static shoal.bridge.model.text.reply.ProbeConversations.VALUE;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.after;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.before;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.between;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.commonPrefix;
 import static shoal.bridge.model.text.reply.TemplateOutputDiff.withoutSuffix;
-import static shoal.bridge.model.text.reply.ProbeConversations.VALUE;
 
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -90,7 +90,8 @@ final class ToolCallSyntaxProbe {
         String keyToValue = KEY + between(single, KEY, VALUE);
         String valueToKey = withoutSuffix(between(render(List.of(two)), VALUE, VALUE), keyToValue);
         // A shared ">" ends the tag before, and is no part of the pair.
-        String beforeKey = TemplateOutputDiff.commonSuffix(before(single, KEY), valueToKey).replaceFirst("^>", "");
+        String beforeKey =
+                TemplateOutputDiff.commonSuffix(before(single, KEY), valueToKey).replaceFirst("^>", "");
         String closeAndSeparator = withoutSuffix(valueToKey, beforeKey);
         String close = commonPrefix(closeAndSeparator, after(single, VALUE));
         if (close.isBlank()) {

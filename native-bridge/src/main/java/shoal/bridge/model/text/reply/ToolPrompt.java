@@ -21,7 +21,8 @@ import tools.jackson.databind.json.JsonMapper;
  * Instances are immutable.
  */
 final class ToolPrompt {
-    private static final ToolCallSyntax.Call EXAMPLE = new ToolCallSyntax.Call("tool_name", Map.of("parameter", "value"));
+    private static final ToolCallSyntax.Call EXAMPLE =
+            new ToolCallSyntax.Call("tool_name", Map.of("parameter", "value"));
 
     private final ProbeConversations samples;
     private final ToolCallSyntax form;
@@ -159,8 +160,9 @@ final class ToolPrompt {
 
     private void addInstruction(List<Map<Object, @Nullable Object>> messages, List<?> tools) {
         var instruction = new StringBuilder("You can call these tools:\n");
-        tools.forEach(tool ->
-                instruction.append(LiteralConverter.spacedJson(ToolDefinition.function(tool))).append('\n'));
+        tools.forEach(tool -> instruction
+                .append(LiteralConverter.spacedJson(ToolDefinition.function(tool)))
+                .append('\n'));
         append(system(messages), instruction + "To call one, write:\n" + form.write(List.of(EXAMPLE), this::hide));
     }
 
@@ -255,7 +257,9 @@ final class ToolPrompt {
 
     /** Makes the tags of a marker count as the template's own text. */
     String hide(String markup) {
-        return TemplateOutputDiff.TAG.matcher(markup).replaceAll(tag -> Objects.requireNonNull(placeholders.get(tag.group())));
+        return TemplateOutputDiff.TAG
+                .matcher(markup)
+                .replaceAll(tag -> Objects.requireNonNull(placeholders.get(tag.group())));
     }
 
     private String expand(String prompt) {

@@ -31,14 +31,18 @@ public final class ToolSignatures {
                     tool.name(),
                     pairs == null
                             ? JsonSchemaTypes.ANY
-                            : tool.type(pairs.notation() == KeyValueArgumentSyntax.Notation.NESTED_PAIRS ? NESTED_DEPTH : 1));
+                            : tool.type(
+                                    pairs.notation() == KeyValueArgumentSyntax.Notation.NESTED_PAIRS
+                                            ? NESTED_DEPTH
+                                            : 1));
         }
         return new ToolSignatures(byName);
     }
 
     /** @throws JacksonException if {@link #toJson} did not write the text */
     public static ToolSignatures fromJson(String json) {
-        return new ToolSignatures(JsonMapper.shared().readValue(json, new TypeReference<Map<String, JsonSchemaTypes>>() {}));
+        return new ToolSignatures(
+                JsonMapper.shared().readValue(json, new TypeReference<Map<String, JsonSchemaTypes>>() {}));
     }
 
     /** One line, from which another process can parse the same reply. */

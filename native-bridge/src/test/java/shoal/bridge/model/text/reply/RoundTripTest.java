@@ -134,7 +134,8 @@ class RoundTripTest {
     void anAnswerComesBackWithoutItsMarkers(Family family) {
         String text = "An answer: {\"a\": [1]} <b>\n\n  and more";
         String written = written(family, ProbeConversations.TOOLS, "Pondering", text, List.of());
-        Reply reply = family.decode(family.prompt(ProbeConversations.TOOLS), ProbeConversations.TOOLS, family.generated(written));
+        Reply reply = family.decode(
+                family.prompt(ProbeConversations.TOOLS), ProbeConversations.TOOLS, family.generated(written));
         assertEquals(text, reply.text().strip(), written);
         assertEquals(written.contains("Pondering") ? "Pondering" : "", reply.thought(), written);
     }
@@ -236,8 +237,9 @@ class RoundTripTest {
             whole = family.text(family.format()
                     .prompt(List.of(Family.ASKED, message, Family.ASKED), tools, ToolChoice.AUTO, VARIABLES));
         } else {
-            List<?> offered =
-                    family.name().startsWith("llama-cpp") ? null : ProbeConversations.TOOLS; // That template fails on any tools.
+            List<?> offered = family.name().startsWith("llama-cpp")
+                    ? null
+                    : ProbeConversations.TOOLS; // That template fails on any tools.
             whole = family.template()
                     .render(
                             family.template().adapt(List.of(Family.ASKED, message), offered, VARIABLES),
@@ -246,7 +248,8 @@ class RoundTripTest {
                             VARIABLES);
         }
         String turn = TemplateOutputDiff.after(whole, Family.QUESTION);
-        String reply = turn.substring(TemplateOutputDiff.commonPrefix(turn, prompt).length());
+        String reply =
+                turn.substring(TemplateOutputDiff.commonPrefix(turn, prompt).length());
         // In three families only the next turn's header ends this one.
         reply = TemplateOutputDiff.after(
                 Stream.of("<|START_OF_TURN_TOKEN|>", "<|user|>", "Пользователь:")

@@ -1,8 +1,8 @@
 package shoal.verticles.api.anthropic;
 
-import shoal.verticles.api.generation.ResponseWriter;
-import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.CompletionChoice;
+import shoal.verticles.api.generation.ContentBlock;
+import shoal.verticles.api.generation.ResponseWriter;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.JobMessage;
@@ -81,7 +81,8 @@ final class AnthropicResponseWriter implements ResponseWriter {
     @Override
     public ObjectNode finish() {
         JobMessage.GenerationEvent.Ended ended = source.first().ended();
-        ObjectNode stop = JsonResponses.object().put("stop_reason", stopReason(ended)).put("stop_sequence", ended.stopText());
+        ObjectNode stop =
+                JsonResponses.object().put("stop_reason", stopReason(ended)).put("stop_sequence", ended.stopText());
         ObjectNode usage = usage(ended.cachedTokens(), ended.tokens());
         source.send(typed("message_delta").set("delta", stop).set("usage", usage));
         source.send(typed("message_stop"));

@@ -5,11 +5,11 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.function.Predicate;
 import shoal.codec.residency.ModelCard;
-import shoal.verticles.api.generation.ResponseOptions;
 import shoal.verticles.api.generation.ChatRequestParser;
-import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.GenerationService;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
@@ -25,8 +25,8 @@ public record AnthropicRoutes(ModelRouter models, GenerationService generator) {
         var form = new ResponseOptions("msg_", StreamFraming.NAMED_EVENTS, AnthropicResponseWriter::new, null);
         router.post("/v1/messages")
                 .handler(models.owning(
-                        generator.route((body, warnings) ->
-                                new TranslatedRequest(GenerationRequest.chat(AnthropicRequestTranslator.toChat(body), warnings), form)),
+                        generator.route((body, warnings) -> new TranslatedRequest(
+                                GenerationRequest.chat(AnthropicRequestTranslator.toChat(body), warnings), form)),
                         meansOwn));
         router.post("/v1/messages/count_tokens").handler(models.to(this::countTokens, meansOwn));
     }
@@ -39,7 +39,9 @@ public record AnthropicRoutes(ModelRouter models, GenerationService generator) {
                                 request,
                                 model,
                                 () -> new JobMessage.Tokenize(
-                                        ChatRequestParser.read(AnthropicRequestTranslator.toChat(body), warnings), true, true))
+                                        ChatRequestParser.read(AnthropicRequestTranslator.toChat(body), warnings),
+                                        true,
+                                        true))
                         .onSuccess(prompt -> JsonResponses.write(
                                 request,
                                 200,

@@ -5,8 +5,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.Pooling;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -65,8 +65,9 @@ final class EmbeddingFields {
         if (most > 0) {
             return new JobMessage.Embed(query, inputs, true, most, dimensions);
         }
-        Boolean truncate =
-                RequestFields.isGiven(body.path("truncate")) ? Boolean.valueOf(RequestFields.flag(body, "truncate")) : truncates;
+        Boolean truncate = RequestFields.isGiven(body.path("truncate"))
+                ? Boolean.valueOf(RequestFields.flag(body, "truncate"))
+                : truncates;
         return new JobMessage.Embed(query, inputs, truncate, Integer.MAX_VALUE, dimensions);
     }
 
@@ -77,7 +78,8 @@ final class EmbeddingFields {
 
     /** Formats the numbers now, on the worker, because an answer may hold millions of them. */
     static JsonNode numbers(float[] vector) {
-        return JsonResponses.object().rawValueNode(new RawValue(JsonMapper.shared().writeValueAsString(vector)));
+        return JsonResponses.object()
+                .rawValueNode(new RawValue(JsonMapper.shared().writeValueAsString(vector)));
     }
 
     static ObjectNode listWithUsage(String model, JobMessage.Embedded result) {

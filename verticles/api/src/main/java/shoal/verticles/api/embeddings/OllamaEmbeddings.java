@@ -2,8 +2,8 @@ package shoal.verticles.api.embeddings;
 
 import java.util.List;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -46,6 +46,7 @@ final class OllamaEmbeddings {
     }
 
     private static boolean isEmpty(JsonNode input) {
-        return !RequestFields.isGiven(input) || (input.isString() && input.asString().isEmpty());
+        return !RequestFields.isGiven(input)
+                || (input.isString() && input.asString().isEmpty());
     }
 }

@@ -21,8 +21,9 @@ final class Reranking {
         List<String> documents = documents(body);
         int top = RequestFields.whole(body, "top_n", documents.size(), 0, Integer.MAX_VALUE);
         boolean returnDocuments = RequestFields.flag(body, "return_documents");
-        List<JobMessage.Prompt> inputs =
-                documents.stream().<JobMessage.Prompt>map(JobMessage.Prompt.Text::new).toList();
+        List<JobMessage.Prompt> inputs = documents.stream()
+                .<JobMessage.Prompt>map(JobMessage.Prompt.Text::new)
+                .toList();
         var request = EmbeddingFields.request(body, query, inputs, true, 0);
         return new EmbeddingCall("query and documents", request, result -> {
             List<Float> scores = result.vectors().stream().map(Pooling::score).toList();
@@ -57,7 +58,8 @@ final class Reranking {
                 String name = "documents[" + texts.size() + "]";
                 throw ApiException.wrong(
                         name,
-                        name + " is " + RequestFields.kind(document) + ", it must be a text or an object with the field text");
+                        name + " is " + RequestFields.kind(document)
+                                + ", it must be a text or an object with the field text");
             }
             texts.add(text.asString());
         }

@@ -49,7 +49,12 @@ public final class Entrance implements AllowedOrigins {
     private final @Nullable Machine machine;
     private final ArrayDeque<Promise<PageAccessMessage.Entrance>> askers = new ArrayDeque<>();
     private volatile SwarmOrigins known = new SwarmOrigins(
-            new PageAccessMessage.Entrance("", null, null, null, null, null), PageCard.CLOSED, Map.of(), null, null, null);
+            new PageAccessMessage.Entrance("", null, null, null, null, null),
+            PageCard.CLOSED,
+            Map.of(),
+            null,
+            null,
+            null);
 
     @SuppressWarnings("NullAway.Init")
     private Listeners listeners;

@@ -13,9 +13,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.people.People;
 import shoal.codec.people.Secrets;
 import shoal.codec.residency.SwarmPicture;
-import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
@@ -37,7 +37,8 @@ record EntranceRoutes(
     private void entrance(RoutingContext request) {
         PageAccessMessage.Entrance now = known.get().entrance();
         request.response().putHeader("Cache-Control", "no-store");
-        boolean offers = !new OriginPolicy(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
+        boolean offers =
+                !new OriginPolicy(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
         ObjectNode json = JsonResponses.object()
                 .put("lasting", offers ? now.lasting() : null)
                 .put("secure", offers ? now.secure() : null)

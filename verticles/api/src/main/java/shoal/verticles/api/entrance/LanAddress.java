@@ -42,7 +42,9 @@ record LanAddress(@Nullable InetAddress address, @Nullable String whyNot, boolea
                     + " To open it, set api.host to that address.");
         }
         return new LanAddress(
-                own, null, profile.api().lan() && !isHidden && own instanceof Inet4Address && AddressScopes.isPrivate(own));
+                own,
+                null,
+                profile.api().lan() && !isHidden && own instanceof Inet4Address && AddressScopes.isPrivate(own));
     }
 
     /** Empty if there is none. */

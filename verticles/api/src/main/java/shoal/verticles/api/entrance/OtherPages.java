@@ -25,9 +25,9 @@ import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.identity.Authority;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
+import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
-import shoal.verticles.peer.AddressScopes;
 
 /** Reads the other members' {@link PageCard}s, and carries wishes for certificates to the administrators. One event loop. */
 final class OtherPages {

@@ -14,9 +14,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.api.routing.RequestQueues;
@@ -123,7 +123,8 @@ public final class AttachmentTextCache {
         }
         var warnings = new RequestWarnings();
         document.warnings().forEach(text -> warnings.add(new JobMessage.Warning(WARNING, text)));
-        return warnings.addTo(JsonResponses.object().put("text", document.text()).put("pages", document.pages()));
+        return warnings.addTo(
+                JsonResponses.object().put("text", document.text()).put("pages", document.pages()));
     }
 
     /** Puts its text in the place of each file of a conversation, or why it has none. */
@@ -159,8 +160,8 @@ public final class AttachmentTextCache {
 
     private static void replace(ContentPartParser.File part, Document document, RequestWarnings warnings) {
         document.warnings()
-                .forEach(text -> warnings.add(
-                        new JobMessage.Warning(WARNING, (part.name().isEmpty() ? "A file" : part.name()) + ": " + text)));
+                .forEach(text -> warnings.add(new JobMessage.Warning(
+                        WARNING, (part.name().isEmpty() ? "A file" : part.name()) + ": " + text)));
         document.refusal("the file").ifPresentOrElse(part::fail, () -> part.replaceBy(document.text()));
     }
 

@@ -107,7 +107,8 @@ public final class ChatMessageNormalizer {
     private static void joinThoughts(ArrayNode messages) {
         for (int i = messages.size() - 1; i >= 0 && messages.size() > 1; i--) {
             if (THOUGHT_PARTS.contains(messages.get(i).path("role").asString(""))) {
-                String thought = ContentPartParser.text(messages.remove(i).path("content"), "messages[" + i + "].content");
+                String thought =
+                        ContentPartParser.text(messages.remove(i).path("content"), "messages[" + i + "].content");
                 if (messages.path(i) instanceof ObjectNode answer
                         && answer.path("role").asString("").equals("assistant")
                         && ContentPartParser.thought(answer).isEmpty()) {
@@ -151,9 +152,11 @@ public final class ChatMessageNormalizer {
         }
         if (message.path("audio") instanceof ObjectNode audio) {
             parts.addAll(ContentPartParser.read(
-                    message.arrayNode().add(JsonResponses.object().setAll(audio).put("type", "audio")), path + ".audio"));
+                    message.arrayNode().add(JsonResponses.object().setAll(audio).put("type", "audio")),
+                    path + ".audio"));
         }
-        if (parts.size() == own && (!isGiven(content) || content.valueStream().allMatch(ChatMessageNormalizer::isText))) {
+        if (parts.size() == own
+                && (!isGiven(content) || content.valueStream().allMatch(ChatMessageNormalizer::isText))) {
             return; // Some templates read lists of texts themselves.
         }
         boolean mayBeNoted = isOld || message.path("role").asString().equals("tool");

@@ -53,7 +53,8 @@ public final class ChatRequestParser {
                 StructuredOutputParser.schema(body));
         int newest = roles.newest();
         for (int i = 0; i < messages.size(); i++) {
-            ChatMessageNormalizer.readContent((ObjectNode) messages.get(i), "messages[" + i + "]", i < newest, warnings);
+            ChatMessageNormalizer.readContent(
+                    (ObjectNode) messages.get(i), "messages[" + i + "]", i < newest, warnings);
         }
         return roles.with(messages.valueStream().map(ChatRequestParser::map).toList());
     }

@@ -290,6 +290,8 @@ public final class ContentPartParser {
         Stream<JsonNode> inner = value.isObject()
                 ? Stream.of("text", "thinking", "reasoning", "summary").map(value::path)
                 : value.valueStream();
-        return inner.map(ContentPartParser::thoughtIn).filter(text -> !text.isEmpty()).collect(Collectors.joining("\n"));
+        return inner.map(ContentPartParser::thoughtIn)
+                .filter(text -> !text.isEmpty())
+                .collect(Collectors.joining("\n"));
     }
 }

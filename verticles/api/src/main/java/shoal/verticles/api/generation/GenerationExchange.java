@@ -16,13 +16,13 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.DetachedClient;
-import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.JobFailoverDriver;
+import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.api.routing.WaitingClient;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ObjectNode;
@@ -211,7 +211,9 @@ final class GenerationExchange {
                         ApiException.notReady(shared.models().clusterView().spell(why));
                     default ->
                         ApiException.of(
-                                502, "server_error", shared.models().clusterView().spell(why));
+                                502,
+                                "server_error",
+                                shared.models().clusterView().spell(why));
                 };
             default -> ApiException.of(502, "server_error", "the coordinator has answered another question");
         };

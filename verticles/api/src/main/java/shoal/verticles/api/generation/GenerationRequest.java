@@ -54,7 +54,8 @@ public record GenerationRequest(
     }
 
     /** @throws ApiException naming the field that is wrong */
-    public static GenerationRequest of(ObjectNode body, List<JobMessage.Prompt> prompts, int defaultTokens, boolean echo) {
+    public static GenerationRequest of(
+            ObjectNode body, List<JobMessage.Prompt> prompts, int defaultTokens, boolean echo) {
         int samples = whole(body, "n", 1, 1, MAX_SAMPLES);
         whole(body, "best_of", 1, 1, samples);
         if ((long) samples * prompts.size() > MAX_CHOICES) {
@@ -158,7 +159,8 @@ public record GenerationRequest(
         int most = RequestFields.truncateAt(body);
         return most == 0
                 ? null
-                : new JobMessage.Truncation(most, keepsStart, body.path("num_ctx").asInt(0) == most);
+                : new JobMessage.Truncation(
+                        most, keepsStart, body.path("num_ctx").asInt(0) == most);
     }
 
     private static List<String> stop(JsonNode stop) {

@@ -21,8 +21,8 @@ import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.api.routing.ModelJson;
@@ -46,7 +46,8 @@ public final class GenerationService {
     /** The answers that are being taken out of the journal, by id and scope. */
     private final Map<List<String>, Future<Boolean>> adoptions = new HashMap<>();
 
-    public GenerationService(Vertx vertx, JsonBodyParser bodies, ModelRouter models, ApiMetrics metrics, Duration keepAlive) {
+    public GenerationService(
+            Vertx vertx, JsonBodyParser bodies, ModelRouter models, ApiMetrics metrics, Duration keepAlive) {
         shared = new GenerationExchange.Shared(vertx, models, new ResumableStreams(vertx), metrics, keepAlive);
 
         this.bodies = bodies;
@@ -62,7 +63,9 @@ public final class GenerationService {
     public ModelRouter.Route route(BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
         return (request, body, model) -> {
             boolean receipt = RequestFields.flag(body, "receipt");
-            if (receipt && model.preset().changesAnswers() && models.clusterView().withholdsTexts(request)) {
+            if (receipt
+                    && model.preset().changesAnswers()
+                    && models.clusterView().withholdsTexts(request)) {
                 throw ApiException.of(
                         403,
                         "permission_error",
@@ -74,7 +77,9 @@ public final class GenerationService {
 
     /** Queues, routes and runs a request that no HTTP client waits for. @param body must ask for a stream */
     public Future<?> stream(
-            DetachedClient requester, ObjectNode body, BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
+            DetachedClient requester,
+            ObjectNode body,
+            BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
         return models.answer(requester, body, model -> generate(requester, null, body, model, translator));
     }
 
@@ -97,7 +102,8 @@ public final class GenerationService {
                             }
                             String id = wanted.form().idPrefix() + UUID.randomUUID();
                             long created = System.currentTimeMillis() / 1000;
-                            return new GenerationExchange(shared, id, created, model, wanted, warnings, requester, request)
+                            return new GenerationExchange(
+                                            shared, id, created, model, wanted, warnings, requester, request)
                                     .start(requester.user(), receipt, requester.trace());
                         }));
     }
@@ -114,7 +120,8 @@ public final class GenerationService {
     }
 
     /** @param reader runs on a worker */
-    public Future<JobMessage.Tokenized> tokenize(RoutingContext request, ModelCard model, Callable<JobMessage.Tokenize> reader) {
+    public Future<JobMessage.Tokenized> tokenize(
+            RoutingContext request, ModelCard model, Callable<JobMessage.Tokenize> reader) {
         return bodies.onWorker(request, reader)
                 .compose(wish -> models.here()
                         .require(model)
@@ -183,10 +190,12 @@ public final class GenerationService {
         });
     }
 
-    private Future<?> goOn(ModelCard model, String id, Frame.JournalBegun begun, Function<JsonNode, ResponseOptions> forms) {
+    private Future<?> goOn(
+            ModelCard model, String id, Frame.JournalBegun begun, Function<JsonNode, ResponseOptions> forms) {
         JsonNode form = JsonMapper.shared().readTree(begun.form());
         var wanted = new TranslatedRequest(GenerationRequest.of(begun), forms.apply(form));
-        return new GenerationExchange(shared, id, form.path("created").asLong(0), model, wanted, new RequestWarnings(), null, null)
+        return new GenerationExchange(
+                        shared, id, form.path("created").asLong(0), model, wanted, new RequestWarnings(), null, null)
                 .start(
                         begun.user(),
                         false,

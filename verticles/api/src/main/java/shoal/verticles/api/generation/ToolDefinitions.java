@@ -14,10 +14,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.FieldSupportTable;
-import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.ClasspathResources;
+import shoal.verticles.api.http.FieldSupportTable;
+import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -30,7 +30,8 @@ import tools.jackson.databind.node.ObjectNode;
  */
 public record ToolDefinitions(List<JsonNode> offered, ToolChoice choice) {
     /** A vendor's own models know these tools by their type alone. Other models need a description. */
-    private static final JsonNode CLIENT_TOOLS = JsonMapper.shared().readTree(ClasspathResources.text("api/client-tools.json"));
+    private static final JsonNode CLIENT_TOOLS =
+            JsonMapper.shared().readTree(ClasspathResources.text("api/client-tools.json"));
 
     private static final JsonNode CUSTOM_PARAMETERS = JsonMapper.shared().readTree("""
         {"type": "object", "properties": {"input": {"type": "string"}}, "required": ["input"]}""");

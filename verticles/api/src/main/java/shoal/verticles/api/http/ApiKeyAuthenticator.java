@@ -47,7 +47,8 @@ public final class ApiKeyAuthenticator {
     private final Map<RoutingContext, String> running = new HashMap<>();
 
     /** @param key of {@code api.keyFile}, or null @param people null in a role's process */
-    public ApiKeyAuthenticator(LocalSecret localSecret, OriginPolicy access, @Nullable String key, @Nullable PeopleRecord people) {
+    public ApiKeyAuthenticator(
+            LocalSecret localSecret, OriginPolicy access, @Nullable String key, @Nullable PeopleRecord people) {
         this.localSecret = localSecret;
         this.access = access;
         this.key = key == null ? null : key.getBytes(StandardCharsets.UTF_8);

@@ -53,7 +53,8 @@ public final class FieldSupportTable {
             new Entry(Verdict.IGNORED, values(Stream.of("\"\"", "[]", "{}")), null, "no such field is known");
 
     /** By route or group, then by place, then by name. */
-    private static final Map<String, Map<String, Map<String, Entry>>> TABLE = read(ClasspathResources.text("api/fields.txt"));
+    private static final Map<String, Map<String, Map<String, Entry>>> TABLE =
+            read(ClasspathResources.text("api/fields.txt"));
 
     private final Map<String, Map<String, Entry>> places;
 

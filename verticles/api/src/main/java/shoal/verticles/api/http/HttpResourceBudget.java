@@ -31,7 +31,9 @@ public final class HttpResourceBudget {
     public HttpResourceBudget(Function<RoutingContext, String> users) {
         this(
                 users,
-                Math.max(2L * JsonBodyParser.MAX_WITH_IMAGES, Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE),
+                Math.max(
+                        2L * JsonBodyParser.MAX_WITH_IMAGES,
+                        Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE),
                 FileDescriptorLimit::allow);
     }
 

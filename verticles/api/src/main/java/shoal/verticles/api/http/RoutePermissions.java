@@ -60,7 +60,11 @@ public final class RoutePermissions {
     private final AnonymousConnectionLimiter visitors;
     private final Profile.Api settings;
 
-    public RoutePermissions(LocalSecret localSecret, ApiKeyAuthenticator keys, AnonymousConnectionLimiter visitors, Profile.Api settings) {
+    public RoutePermissions(
+            LocalSecret localSecret,
+            ApiKeyAuthenticator keys,
+            AnonymousConnectionLimiter visitors,
+            Profile.Api settings) {
         this.visitors = visitors;
         this.localSecret = localSecret;
         this.keys = keys;
@@ -129,7 +133,8 @@ public final class RoutePermissions {
         return switch (caller) {
             case ANYBODY, CLIENT -> true;
             case MANAGER ->
-                ApiKeyAuthenticator.mayManage(request) && (SameOriginCheck.holds(http, settings) || OriginPolicy.isPersonsPage(request));
+                ApiKeyAuthenticator.mayManage(request)
+                        && (SameOriginCheck.holds(http, settings) || OriginPolicy.isPersonsPage(request));
             case OWN_USER ->
                 ApiKeyAuthenticator.personOf(request) == null
                         && is(Caller.MANAGER, request)

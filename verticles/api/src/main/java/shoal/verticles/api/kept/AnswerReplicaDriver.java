@@ -15,9 +15,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.codec.internal.kept.AnswerReplicaEffect;
 import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.verticles.driver.EffectLoop;
 import shoal.verticles.driver.StateMachineDriver;
 
@@ -122,8 +122,8 @@ final class AnswerReplicaDriver {
             if (deadline < timerNanos) {
                 vertx.cancelTimer(timer);
                 timerNanos = deadline;
-                long millis =
-                        Duration.ofNanos(deadline - StateMachineDriver.nowNanos()).toMillis();
+                long millis = Duration.ofNanos(deadline - StateMachineDriver.nowNanos())
+                        .toMillis();
                 timer = vertx.setTimer(Math.max(0, millis) + 1, _ -> {
                     timerNanos = Long.MAX_VALUE;
                     feed(new AnswerReplicaInput.Tick());

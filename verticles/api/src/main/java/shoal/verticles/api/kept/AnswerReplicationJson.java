@@ -1,8 +1,8 @@
 package shoal.verticles.api.kept;
 
 import java.util.function.Predicate;
-import shoal.codec.internal.kept.AnswerReplicationRequest;
 import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.internal.kept.AnswerReplicationRequest;
 import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -17,7 +17,8 @@ final class AnswerReplicationJson {
             case AnswerReplicationReply.Unknown() -> json;
             case AnswerReplicationReply.Taken() -> json.put("taken", true);
             case AnswerReplicationReply.Withheld() -> json.put("withheld", true);
-            case AnswerReplicationReply.Stopped() -> json.put("term", 0).put("reach", -1).put("stopped", true);
+            case AnswerReplicationReply.Stopped() ->
+                json.put("term", 0).put("reach", -1).put("stopped", true);
             case AnswerReplicationReply.Whole whole -> {
                 if (whole.copy() instanceof AnswerReplicationRequest copy) {
                     json.put("copy", copy.toBytes());
@@ -41,7 +42,9 @@ final class AnswerReplicationJson {
         if (is.test("whole")) {
             return new AnswerReplicationReply.Whole(
                     json.has("copy")
-                                    && AnswerReplicationRequest.read(json.get("copy").binaryValue()) instanceof AnswerReplicationRequest.Push copy
+                                    && AnswerReplicationRequest.read(
+                                                    json.get("copy").binaryValue())
+                                            instanceof AnswerReplicationRequest.Push copy
                             ? copy
                             : null);
         }

@@ -67,7 +67,11 @@ final class BackgroundGeneration {
 
     /** @param copied as {@link DetachedClient#copied} */
     BackgroundGeneration(
-            Shared shared, KeptAnswer answer, boolean isTakeover, Future<?> copied, Consumer<AnswerReplicaInput> replica) {
+            Shared shared,
+            KeptAnswer answer,
+            boolean isTakeover,
+            Future<?> copied,
+            Consumer<AnswerReplicaInput> replica) {
         this.shared = shared;
         this.answer = answer;
         this.isTakeover = isTakeover;
@@ -235,7 +239,8 @@ final class BackgroundGeneration {
                     .forEach(field -> last.set(field, event.get(field)));
             if (choice.hasNonNull("finish_reason")) {
                 String finish = choice.get("finish_reason").asString();
-                boolean looped = finish.equals("length") && detectors.stream().anyMatch(RepetitionDetector::wasCutOffInLoop);
+                boolean looped =
+                        finish.equals("length") && detectors.stream().anyMatch(RepetitionDetector::wasCutOffInLoop);
                 setReason(looped ? LOOPED : finish);
             }
             if (hearsTokens || choice.isMissingNode() || isOver()) {

@@ -10,8 +10,8 @@ import shoal.codec.member.Member;
 import shoal.codec.people.Person;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Right;
-import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.PeopleRecord;
 
 /**
  * Who may ask for kept answers, and which machines may hold them, by the swarm's records.
@@ -19,7 +19,8 @@ import shoal.verticles.membership.LocalSwarmRecords;
  * @param book null in a role's process
  * @param people likewise
  */
-public record KeptAnswerPermissions(@Nullable LocalSwarmRecords book, @Nullable PeopleRecord people) {
+public record KeptAnswerPermissions(
+        @Nullable LocalSwarmRecords book, @Nullable PeopleRecord people) {
     /** For a question that is asked now, at this machine. */
     AnswerRequestContext originNow(OptionalLong device) {
         var audience = new HashSet<NodeId>();

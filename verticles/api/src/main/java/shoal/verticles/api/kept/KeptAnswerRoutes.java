@@ -16,19 +16,19 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.AnswerReplicationRequest;
-import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.internal.kept.AnswerReplicationRequest;
+import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.ApiMetrics;
-import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.driver.StateMachineDriver;
@@ -73,7 +73,9 @@ public final class KeptAnswerRoutes {
         this.askers = askers;
         standbys = new StandbyTransport(peers, cluster, models.clusterView());
         copies = new AnswerReplicaDriver(
-                vertx, standbys, new BackgroundGeneration.Shared(vertx, bodies, completions, metrics, tracer, askers::person));
+                vertx,
+                standbys,
+                new BackgroundGeneration.Shared(vertx, bodies, completions, metrics, tracer, askers::person));
         shelf = copies.shelf();
     }
 
@@ -108,7 +110,11 @@ public final class KeptAnswerRoutes {
     }
 
     private KeptAnswer add(
-            String id, String user, AnswerTranscript.Question question, AnswerRequestContext origin, AnswerReplicaInput first) {
+            String id,
+            String user,
+            AnswerTranscript.Question question,
+            AnswerRequestContext origin,
+            AnswerReplicaInput first) {
         var answer = new KeptAnswer(id, user, new AnswerReplica(models.proxy().own(), question, origin));
         copies.add(answer, first);
         if (isLockedOut(answer)) {
@@ -138,7 +144,12 @@ public final class KeptAnswerRoutes {
                         return known;
                     }
                     models.requireOpen(request);
-                    return add(id, user, question, askers.originNow(ApiKeyAuthenticator.deviceOf(request)), new AnswerReplicaInput.Begin());
+                    return add(
+                            id,
+                            user,
+                            question,
+                            askers.originNow(ApiKeyAuthenticator.deviceOf(request)),
+                            new AnswerReplicaInput.Begin());
                 })
                 .onFailure(request::fail)
                 .onSuccess(answer -> answer.listen(request.response()));
@@ -168,12 +179,15 @@ public final class KeptAnswerRoutes {
         }
         boolean looksHere = models.clusterView().isForwarded(request)
                 || shelf.find(id, user) instanceof KeptAnswer own && !own.replica.isStale();
-        (looksHere ? Future.succeededFuture(Map.<NodeId, AnswerReplicationReply>of()) : standbys.askAll(id + "/copy", user))
+        (looksHere
+                        ? Future.succeededFuture(Map.<NodeId, AnswerReplicationReply>of())
+                        : standbys.askAll(id + "/copy", user))
                 .compose(others -> serve(request, shelf.find(id, user), others))
                 .onFailure(request::fail);
     }
 
-    private Future<?> serve(RoutingContext request, @Nullable KeptAnswer own, Map<NodeId, AnswerReplicationReply> others) {
+    private Future<?> serve(
+            RoutingContext request, @Nullable KeptAnswer own, Map<NodeId, AnswerReplicationReply> others) {
         Optional<NodeId> best = others.entrySet().stream()
                 .filter(each -> own == null ? worth(each.getValue()) >= 0 : worth(each.getValue()) >= LIVE)
                 .max(Comparator.comparingLong(each -> worth(each.getValue())))
@@ -204,8 +218,10 @@ public final class KeptAnswerRoutes {
         return switch (reply) {
             case AnswerReplicationReply.Stopped() -> Long.MAX_VALUE;
             case AnswerReplicationReply.Whole _ -> Long.MAX_VALUE - 1;
-            case AnswerReplicationReply.Unfinished other -> (other.writes() || other.follows() ? LIVE : 0) + other.reach() + 1;
-            case AnswerReplicationReply.Taken _, AnswerReplicationReply.Unknown _, AnswerReplicationReply.Withheld _ -> -1;
+            case AnswerReplicationReply.Unfinished other ->
+                (other.writes() || other.follows() ? LIVE : 0) + other.reach() + 1;
+            case AnswerReplicationReply.Taken _, AnswerReplicationReply.Unknown _, AnswerReplicationReply.Withheld _ ->
+                -1;
         };
     }
 
@@ -231,7 +247,8 @@ public final class KeptAnswerRoutes {
         }
         try {
             var received = new AnswerReplicaInput.Received(from, AnswerReplicationRequest.read(message.getBytes()));
-            AnswerReplicationReply reply = receive(id(request), models.clusterView().user(request), received);
+            AnswerReplicationReply reply =
+                    receive(id(request), models.clusterView().user(request), received);
             JsonResponses.write(request, 200, AnswerReplicationJson.write(reply));
         } catch (MalformedException wrong) {
             throw ApiException.refused("that is no copy of an answer: " + wrong.getMessage());

@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.AnswerReplicationRequest;
 import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.internal.kept.AnswerReplicationRequest;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.routing.ClusterStateView;
@@ -45,7 +45,8 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
                         .toList())
                 .compose(all -> all.size() <= AnswerReplicationRequest.COPIES
                         ? Future.succeededFuture(all)
-                        : clusterView.whole(false)
+                        : clusterView
+                                .whole(false)
                                 .map(swarm -> all.stream()
                                         .sorted(Comparator.comparing(id -> swarm.cards().stream()
                                                 .noneMatch(card ->
@@ -55,7 +56,8 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
     }
 
     /** @param path below {@link KeptAnswerRoutes#PATH} @param givenUp ends the call when it succeeds */
-    Future<AnswerReplicationReply> send(NodeId machine, String path, String user, AnswerReplicationRequest message, Future<Void> givenUp) {
+    Future<AnswerReplicationReply> send(
+            NodeId machine, String path, String user, AnswerReplicationRequest message, Future<Void> givenUp) {
         byte[] body = message.toBytes();
         if (body.length > Frame.DoorAsk.MAX_BODY_BYTES) {
             return Future.failedFuture("it is too large");
@@ -69,8 +71,8 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
     void tellAll(String path, String user) {
         Future<Void> never = Promise.<Void>promise().future();
         connected()
-                .onSuccess(
-                        all -> all.forEach(machine -> send(machine, path, user, new AnswerReplicationRequest.Probe(false), never)));
+                .onSuccess(all -> all.forEach(
+                        machine -> send(machine, path, user, new AnswerReplicationRequest.Probe(false), never)));
     }
 
     /** Sends each a probe, and completes with the replies that come in time. */

@@ -7,9 +7,9 @@ import static shoal.verticles.api.http.RequestFields.whole;
 
 import java.time.Duration;
 import java.util.List;
+import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.ResponseOptions;
 import shoal.verticles.api.generation.StreamFraming;
-import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.JobMessage;
@@ -52,7 +52,11 @@ final class InfillRequest {
                 texts(body, "response_fields"));
         return new TranslatedRequest(
                 GenerationRequest.of(body, List.of(gap), 0, false),
-                new ResponseOptions("infill-", StreamFraming.PLAIN_EVENTS, source -> new InfillResponseWriter(source, options), null));
+                new ResponseOptions(
+                        "infill-",
+                        StreamFraming.PLAIN_EVENTS,
+                        source -> new InfillResponseWriter(source, options),
+                        null));
     }
 
     private static String optional(JsonNode parent, String path, String name, String otherwise) {

@@ -11,8 +11,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.generation.GenerationService;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ArrayNode;
@@ -36,7 +36,8 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
         boolean parseSpecial = !isGiven(body.path("parse_special")) || flag(body, "parse_special");
         boolean withPieces = flag(body, "with_pieces");
         return generator
-                .tokenize(request, model, () -> new JobMessage.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
+                .tokenize(
+                        request, model, () -> new JobMessage.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
                 .onSuccess(tokens -> {
                     ObjectNode json = JsonResponses.object();
                     ArrayNode entries = json.putArray("tokens");
@@ -72,7 +73,9 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
                         request,
                         model,
                         () -> new JobMessage.Tokenize(
-                                new JobMessage.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")), false, false))
+                                new JobMessage.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")),
+                                false,
+                                false))
                 .onSuccess(tokens -> JsonResponses.write(
                         request,
                         200,

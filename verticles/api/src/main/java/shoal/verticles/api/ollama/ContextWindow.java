@@ -24,7 +24,8 @@ final class ContextWindow {
     static ObjectNode apply(ObjectNode body, ModelCard model, RequestWarnings warnings) {
         JsonNode given = body.path("options").has(FIELD) ? body.path("options").path(FIELD) : body.path(FIELD);
         if (RequestFields.isGiven(given) && !given.canConvertToInt()) {
-            throw ApiException.wrong(FIELD, FIELD + " is " + RequestFields.kind(given) + ", it must be a number of tokens");
+            throw ApiException.wrong(
+                    FIELD, FIELD + " is " + RequestFields.kind(given) + ", it must be a number of tokens");
         }
         int wanted = given.asInt(0) > 0 ? given.asInt() : of(model);
         int served = model.facts().contextLength();

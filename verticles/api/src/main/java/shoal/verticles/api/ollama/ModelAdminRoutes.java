@@ -11,9 +11,9 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import shoal.codec.command.CommandException;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -42,8 +42,8 @@ public record ModelAdminRoutes(
                         .compose(_ -> request.end())));
         router.delete("/api/delete")
                 .handler(BodyHandler.create(false).setBodyLimit(JsonBodyParser.MAX_BYTES))
-                .handler(changing((request, body) -> order(
-                                new ModelChangeRequest.Delete(name(body, "model"), RequestFields.flag(body, "sources_only")))
+                .handler(changing((request, body) -> order(new ModelChangeRequest.Delete(
+                                name(body, "model"), RequestFields.flag(body, "sources_only")))
                         .compose(_ -> request.end())));
         router.route("/api/blobs/*").handler(_ -> {
             throw ApiException.notFound(Modelfile.NO_FILES);
@@ -66,7 +66,8 @@ public record ModelAdminRoutes(
         var lines = new PullProgressWriter(request, body);
         return lines.endWith(bodies.onWorker(request, () -> {
                     boolean isLocal = isLocal(localSecret, request);
-                    return new ModelChangeRequest.Pull(name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
+                    return new ModelChangeRequest.Pull(
+                            name(body, "model"), isLocal, hubToken(request, isLocal), lines::tell);
                 })
                 .compose(this::order));
     }

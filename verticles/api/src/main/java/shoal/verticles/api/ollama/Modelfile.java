@@ -30,8 +30,9 @@ final class Modelfile {
     static UnaryOperator<ModelPreset> read(ObjectNode body, Consumer<String> notes) {
         String system = optional(body, "system");
         String template = template(ownTemplate(body, notes));
-        List<ModelPreset.Message> messages =
-                RequestFields.list(body, "messages").stream().map(Modelfile::message).toList();
+        List<ModelPreset.Message> messages = RequestFields.list(body, "messages").stream()
+                .map(Modelfile::message)
+                .toList();
         JsonNode given = body.path("parameters");
         if (RequestFields.isGiven(given) && !given.isObject()) {
             throw ApiException.wrong("parameters", "parameters is " + RequestFields.kind(given) + "; send an object");

@@ -99,7 +99,8 @@ record OllamaModels(ClusterStateView clusterView) {
         if (!card.preset().parameters().containsKey("num_ctx")) {
             lines.add("num_ctx " + card.facts().contextLength());
         }
-        clusterView.presetOf(card)
+        clusterView
+                .presetOf(card)
                 .parameters()
                 .forEach((name, value) -> lines.add(name + " "
                         + BigDecimal.valueOf(value).stripTrailingZeros().toPlainString()));
@@ -120,7 +121,8 @@ record OllamaModels(ClusterStateView clusterView) {
                 .put("model", ModelName.tagged(card.name()))
                 .put(
                         "modified_at",
-                        clusterView.stored(card.file())
+                        clusterView
+                                .stored(card.file())
                                 .map(model -> model.modified()
                                         .truncatedTo(ChronoUnit.SECONDS)
                                         .toString())

@@ -10,14 +10,14 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import shoal.verticles.api.generation.ResponseOptions;
 import shoal.verticles.api.generation.ChatBodyBuilder;
+import shoal.verticles.api.generation.ChatMessageNormalizer;
 import shoal.verticles.api.generation.ContentPartParser;
-import shoal.verticles.api.generation.StreamFraming;
-import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.ImagePartTranslator;
-import shoal.verticles.api.generation.ChatMessageNormalizer;
+import shoal.verticles.api.generation.InfillParamsParser;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
@@ -93,7 +93,8 @@ final class OllamaRequest {
                 warnings.ignored("system", "a prompt with a suffix has no place for it");
             }
             return translation(
-                    GenerationRequest.of(chat.json(), List.of(InfillParamsParser.prompt(prompt, body)), 0, false), false);
+                    GenerationRequest.of(chat.json(), List.of(InfillParamsParser.prompt(prompt, body)), 0, false),
+                    false);
         }
         if (raw) {
             if (flag(body, "raw")) {
@@ -174,6 +175,8 @@ final class OllamaRequest {
 
     private static TranslatedRequest translation(GenerationRequest request, boolean chat) {
         return new TranslatedRequest(
-                request, new ResponseOptions("ollama-", StreamFraming.JSON_LINES, source -> new OllamaResponseWriter(source, chat), null));
+                request,
+                new ResponseOptions(
+                        "ollama-", StreamFraming.JSON_LINES, source -> new OllamaResponseWriter(source, chat), null));
     }
 }

@@ -3,10 +3,10 @@ package shoal.verticles.api.ollama;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.verticles.api.generation.ResponseWriter;
-import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.CompletionChoice;
+import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.LogprobJson;
+import shoal.verticles.api.generation.ResponseWriter;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.JobMessage;
@@ -89,7 +89,9 @@ final class OllamaResponseWriter implements ResponseWriter {
                 .put("eval_count", ended.tokens())
                 .put("eval_duration", (ended.totalMicros() - ended.firstTokenMicros()) * 1000);
         send(line(source.model(), chat, "", "", List.of()).setAll(end));
-        return withLogprobs(line(source.model(), chat, content.toString(), choice.text(ContentBlock.Kind.THOUGHT), calls), 0)
+        return withLogprobs(
+                        line(source.model(), chat, content.toString(), choice.text(ContentBlock.Kind.THOUGHT), calls),
+                        0)
                 .setAll(end);
     }
 

@@ -11,11 +11,11 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
 import shoal.codec.residency.ModelCard;
-import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.generation.GenerationService;
+import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.KeepAliveParser;
 import shoal.verticles.api.routing.ModelRouter;
@@ -28,10 +28,12 @@ public record OllamaRoutes(ModelRouter models, GenerationService generator, Json
 
     public void mount(Router router) {
         router.get("/api/version")
-                .handler(request -> JsonResponses.write(request, 200, JsonResponses.object().put("version", VERSION)));
+                .handler(request ->
+                        JsonResponses.write(request, 200, JsonResponses.object().put("version", VERSION)));
         router.get("/api/tags")
                 .handler(request -> send(
-                        request, models.clusterView().current(request).map(new OllamaModels(models.clusterView())::tags)));
+                        request,
+                        models.clusterView().current(request).map(new OllamaModels(models.clusterView())::tags)));
         router.get("/api/ps")
                 .handler(request -> send(
                         request,

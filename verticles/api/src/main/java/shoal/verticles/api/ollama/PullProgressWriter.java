@@ -6,8 +6,8 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import shoal.codec.base.Hash256;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.progress.Progress;
 import tools.jackson.databind.node.ObjectNode;
 

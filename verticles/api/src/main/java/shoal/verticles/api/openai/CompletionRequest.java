@@ -7,15 +7,15 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.generation.ResponseOptions;
 import shoal.verticles.api.generation.StreamFraming;
-import shoal.verticles.api.generation.InfillParamsParser;
-import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.ToolDefinitions;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
@@ -45,7 +45,10 @@ final class CompletionRequest {
         }
         var request = GenerationRequest.of(body, prompts(body), DEFAULT_COMPLETION_TOKENS, echo);
         return translation(
-                body, request, false, echo ? new TextCompletionWriter.Echo(request.prompts(), promptOnly) : TextCompletionWriter.Echo.NONE);
+                body,
+                request,
+                false,
+                echo ? new TextCompletionWriter.Echo(request.prompts(), promptOnly) : TextCompletionWriter.Echo.NONE);
     }
 
     private static List<JobMessage.Prompt> prompts(ObjectNode body) {
@@ -80,7 +83,8 @@ final class CompletionRequest {
         Set<String> customTools = body.path("tools")
                 .valueStream()
                 .filter(tool -> chat && ToolDefinitions.isCustom(tool))
-                .map(tool -> ToolDefinitions.function(tool, "tools[].").path("name").asString())
+                .map(tool ->
+                        ToolDefinitions.function(tool, "tools[].").path("name").asString())
                 .collect(Collectors.toSet());
         if (resumable && !customTools.isEmpty()) {
             throw ApiException.wrong("tools", "a stream with custom tools is not resumable; leave one of them out");
@@ -113,7 +117,9 @@ final class CompletionRequest {
         return new ResponseOptions(
                 chat ? "chatcmpl-" : "cmpl-",
                 StreamFraming.NUMBERED_EVENTS,
-                source -> chat ? new ChatCompletionWriter(source, options) : new TextCompletionWriter(source, options, echo),
+                source -> chat
+                        ? new ChatCompletionWriter(source, options)
+                        : new TextCompletionWriter(source, options, echo),
                 resumable ? journal : null);
     }
 }

@@ -1,8 +1,8 @@
 package shoal.verticles.api.openai;
 
 import java.util.Set;
-import shoal.verticles.api.generation.ResponseWriter;
 import shoal.verticles.api.generation.CompletionChoice;
+import shoal.verticles.api.generation.ResponseWriter;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.JsonResponses;

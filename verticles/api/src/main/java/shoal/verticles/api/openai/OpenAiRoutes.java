@@ -18,12 +18,12 @@ public record OpenAiRoutes(ModelRouter models, GenerationService generator) {
         router.post("/v1/chat/completions").handler(models.owning(generator.route(CompletionRequest::chat)));
         router.post("/v1/completions")
                 .handler(models.owning(generator.route((body, _) -> CompletionRequest.completion(body))));
-        Function<RoutingContext, ResponseStoreSharing> sharing =
-                request -> new ResponseStoreSharing(store.of(models.clusterView().user(request)), models);
+        Function<RoutingContext, ResponseStoreSharing> sharing = request ->
+                new ResponseStoreSharing(store.of(models.clusterView().user(request)), models);
         router.post("/v1/responses").handler(models.owning((request, body, model) -> {
             ResponseStoreSharing own = sharing.apply(request);
-            ModelRouter.Route respond =
-                    generator.route((read, warnings) -> new ResponsesApiRequest(read, own.store(), warnings).translate());
+            ModelRouter.Route respond = generator.route(
+                    (read, warnings) -> new ResponsesApiRequest(read, own.store(), warnings).translate());
             return own.fetch(body).compose(_ -> respond.answer(request, body, model));
         }));
         router.get(ResponseStoreSharing.PATH + ":id")

@@ -9,12 +9,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import shoal.verticles.api.generation.ResponseOptions;
 import shoal.verticles.api.generation.ChatBodyBuilder;
-import shoal.verticles.api.generation.ContentPartParser;
-import shoal.verticles.api.generation.StreamFraming;
-import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.ChatMessageNormalizer;
+import shoal.verticles.api.generation.ContentPartParser;
+import shoal.verticles.api.generation.GenerationRequest;
+import shoal.verticles.api.generation.ResponseOptions;
+import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.ToolDefinitions;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
@@ -70,7 +70,8 @@ final class ResponsesApiRequest {
         }
         return new TranslatedRequest(
                 GenerationRequest.chat(json, warnings),
-                new ResponseOptions("resp_", StreamFraming.NAMED_EVENTS, source -> new ResponsesApiWriter(source, this), null));
+                new ResponseOptions(
+                        "resp_", StreamFraming.NAMED_EVENTS, source -> new ResponsesApiWriter(source, this), null));
     }
 
     private boolean truncates() {
@@ -159,7 +160,8 @@ final class ResponsesApiRequest {
             return;
         }
         switch (type) {
-            case "message" -> chat.message(ChatMessageNormalizer.role(item, path), item.path("content"), path + "content");
+            case "message" ->
+                chat.message(ChatMessageNormalizer.role(item, path), item.path("content"), path + "content");
             case "reasoning" ->
                 chat.thought(ContentPartParser.text(
                         item.path(item.path("content").isEmpty() ? "summary" : "content"), path + "content"));

@@ -4,8 +4,8 @@ import java.util.Arrays;
 import java.util.Optional;
 import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.ToolDefinitions;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -38,7 +38,8 @@ record ResponsesApiTool(Kind kind, String name, String namespace) {
             return type.equals("computer_use")
                     ? COMPUTER_PREVIEW
                     : Arrays.stream(values())
-                            .filter(kind -> kind.tool.equals(type) && (kind != CUSTOM || ToolDefinitions.isCustom(tool)))
+                            .filter(kind ->
+                                    kind.tool.equals(type) && (kind != CUSTOM || ToolDefinitions.isCustom(tool)))
                             .findFirst()
                             .orElse(FUNCTION);
         }

@@ -1,10 +1,10 @@
 package shoal.verticles.api.openai;
 
 import java.util.List;
-import shoal.verticles.api.generation.ResponseWriter;
-import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.CompletionChoice;
+import shoal.verticles.api.generation.ContentBlock;
 import shoal.verticles.api.generation.LogprobJson;
+import shoal.verticles.api.generation.ResponseWriter;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.JobMessage;

@@ -21,8 +21,8 @@ import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.bus.BusAddresses;
@@ -85,7 +85,8 @@ public final class CopyRoutes {
     }
 
     private Handler<RoutingContext> admitted(BiFunction<RoutingContext, Copy, Future<?>> answer) {
-        return request -> clusterView.whole(false)
+        return request -> clusterView
+                .whole(false)
                 .map(swarm -> allowed(request, swarm.inventory().isPrivate()))
                 .compose(copy -> answer.apply(request, copy).mapEmpty())
                 .onFailure(request::fail);
@@ -93,8 +94,9 @@ public final class CopyRoutes {
 
     private Future<?> invite(RoutingContext request, Copy copy, PeerRoute peers) {
         return metainfo(request, copy.file).onSuccess(file -> {
-            ObjectNode json =
-                    JsonResponses.object().put("magnet", file.magnetLink().toString()).put("tabs", copy.hasTabs);
+            ObjectNode json = JsonResponses.object()
+                    .put("magnet", file.magnetLink().toString())
+                    .put("tabs", copy.hasTabs);
             request.response().putHeader("Cache-Control", "no-store");
             JsonResponses.write(request, 200, copy.hasTabs ? peers.withIce(json) : json);
         });
@@ -170,7 +172,8 @@ public final class CopyRoutes {
         Supplier<Future<Metainfo>> look = () -> request.vertx()
                 .executeBlocking(() -> stored(file).metainfo().plain().named(file.name()), false);
         return look.get()
-                .recover(_ -> fetch(request, file, new TransferMessage.Part.Header()).compose(_ -> look.get()));
+                .recover(_ ->
+                        fetch(request, file, new TransferMessage.Part.Header()).compose(_ -> look.get()));
     }
 
     private Future<Path> locate(RoutingContext request, Frame.FileEntry file, ByteRange range) {
@@ -195,7 +198,8 @@ public final class CopyRoutes {
         var wish = new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
                 .as(Urgency.SOON);
         request.addEndHandler(ended -> {
-            if (ended.failed() && part instanceof TransferMessage.Part.Ranges) { // Other pages may wait for the same header.
+            if (ended.failed()
+                    && part instanceof TransferMessage.Part.Ranges) { // Other pages may wait for the same header.
                 bus.tell(BusAddresses.FETCH_WITHDRAWN, wish);
             }
         });

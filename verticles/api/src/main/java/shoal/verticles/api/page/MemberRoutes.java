@@ -12,9 +12,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Right;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
@@ -26,7 +26,8 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Lists a swarm's members, and takes the orders of this machine's user: invitations, the list of people, and the GPU. */
-public record MemberRoutes(CommandBus bus, JsonBodyParser bodies, RoutePermissions rights, Profile profile, boolean hasRoster) {
+public record MemberRoutes(
+        CommandBus bus, JsonBodyParser bodies, RoutePermissions rights, Profile profile, boolean hasRoster) {
     private static final Duration VALID = Duration.ofHours(24);
 
     /** The light margin that a QR code needs, in modules. */
@@ -82,7 +83,8 @@ public record MemberRoutes(CommandBus bus, JsonBodyParser bodies, RoutePermissio
                     }
                     return bodies.read(request);
                 })
-                .compose(body -> invite(invitation(RequestFields.text(body, "", "role")), RequestFields.flag(body, "install")));
+                .compose(body ->
+                        invite(invitation(RequestFields.text(body, "", "role")), RequestFields.flag(body, "install")));
     }
 
     private Future<ObjectNode> invite(Order.Invite order, boolean installs) {
@@ -107,8 +109,8 @@ public record MemberRoutes(CommandBus bus, JsonBodyParser bodies, RoutePermissio
 
     private Future<ObjectNode> addPerson(RoutingContext request) {
         return bodies.read(request)
-                .compose(body ->
-                        give(new Order.AddPerson(RequestFields.text(body, "", "name"), false, null, mayManage(body), null)))
+                .compose(body -> give(
+                        new Order.AddPerson(RequestFields.text(body, "", "name"), false, null, mayManage(body), null)))
                 .map(made -> withQrCode(made, Objects.requireNonNull(made.link())));
     }
 

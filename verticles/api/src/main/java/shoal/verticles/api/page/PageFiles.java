@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
-import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
+import shoal.verticles.api.http.ApiException;
 
 /** Serves the page's files from the jar. They hold no data, so they need no key. */
 public final class PageFiles {

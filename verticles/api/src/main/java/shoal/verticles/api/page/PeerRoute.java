@@ -95,7 +95,8 @@ public final class PeerRoute {
     /** @param fileOf gives the file of a model that is listed under another name */
     public void mount(Router router, ClusterStateView clusterView) {
         router.get("/v1/shoal/peer")
-                .handler(request -> clusterView.whole(false)
+                .handler(request -> clusterView
+                        .whole(false)
                         .compose(swarm ->
                                 answer(request, swarm.fileOf(request.request().getParam("model", ""))))
                         .onFailure(request::fail));

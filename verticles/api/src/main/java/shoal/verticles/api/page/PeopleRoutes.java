@@ -12,15 +12,15 @@ import shoal.codec.member.Member;
 import shoal.codec.people.Person;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
-import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
+import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
-import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.order.Order;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -43,7 +43,9 @@ public record PeopleRoutes(
                         .compose(body -> redeem(request, body))
                         .onFailure(request::fail));
         router.get("/v1/shoal/me").handler(this::me);
-        router.post("/v1/shoal/me/clear-cache").handler(JsonBodyParser::requireType).handler(this::clearCache);
+        router.post("/v1/shoal/me/clear-cache")
+                .handler(JsonBodyParser::requireType)
+                .handler(this::clearCache);
     }
 
     /** No stranger's ticket gets further than this machine. */
@@ -57,8 +59,8 @@ public record PeopleRoutes(
         String device = Bounds.abridge(body.path("device").asString(""), Member.MAX_NAME_BYTES);
         return bus.ask(BusAddresses.REDEEM_LINK, new PageAccessMessage.RedeemLink(ticket, device))
                 .recover(failure -> Future.failedFuture(refusal(failure)))
-                .onSuccess(given ->
-                        write(request, JsonResponses.object().put("key", given.key()).put("name", given.name())));
+                .onSuccess(given -> write(
+                        request, JsonResponses.object().put("key", given.key()).put("name", given.name())));
     }
 
     private static ApiException refusal(Throwable failure) {
@@ -91,7 +93,8 @@ public record PeopleRoutes(
                     "not_supported",
                     "a cluster of roles has no common record of caches. On each node, run: shoal prefix rm --kept");
         }
-        bus.give(new Order.ClearCaches(ApiKeyAuthenticator.personOf(request) instanceof Person person ? person.user() : ""))
+        bus.give(new Order.ClearCaches(
+                        ApiKeyAuthenticator.personOf(request) instanceof Person person ? person.user() : ""))
                 .onSuccess(machines -> {
                     ObjectNode json = JsonResponses.object()
                             .put("cleared", machines.cleared().size())

@@ -19,7 +19,11 @@ final class SwarmEvents {
     private static final Duration LOST_SHOWN = Duration.ofMinutes(1);
 
     /** @param work null before the first pipeline stands */
-    record Look(long nanos, StatusMessage.SwarmState state, StatusMessage.@Nullable ModelWork work, double generatedTokens) {
+    record Look(
+            long nanos,
+            StatusMessage.SwarmState state,
+            StatusMessage.@Nullable ModelWork work,
+            double generatedTokens) {
         List<StatusMessage.StageWork> stages() {
             return work == null || !state.ready() ? List.of() : work.stages();
         }

@@ -20,9 +20,9 @@ import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.routing.LocalJobSubmitter;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
-import shoal.verticles.api.routing.LocalJobSubmitter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StatusMessage;
@@ -166,7 +166,11 @@ public final class SwarmFeed {
     }
 
     private String event(
-            SwarmEvents image, StatusMessage.SwarmState state, StatusMessage.Work work, List<ModelCard> cards, String waitingReason) {
+            SwarmEvents image,
+            StatusMessage.SwarmState state,
+            StatusMessage.Work work,
+            List<ModelCard> cards,
+            String waitingReason) {
         long now = System.nanoTime();
         ObjectNode json = image.next(new SwarmEvents.Look(
                 now, state, work.models().stream().findFirst().orElse(null), metrics.generatedTokens()));
@@ -176,7 +180,9 @@ public final class SwarmFeed {
             json.putNull("problem");
         } else {
             json.putObject("problem")
-                    .put("message", models.clusterView().spell(waitingReason.isEmpty() ? state.trouble() : waitingReason))
+                    .put(
+                            "message",
+                            models.clusterView().spell(waitingReason.isEmpty() ? state.trouble() : waitingReason))
                     .put("remedy", remedy(state, waitingReason));
         }
         return "data: " + json + "\n\n";

@@ -7,8 +7,8 @@ import java.util.HashMap;
 import java.util.Map;
 import shoal.codec.tracker.SignalRooms;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.KeepAliveTimer;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -36,8 +36,8 @@ final class TabLobby {
         var member = rooms.join(response, room);
         members.put(member.peerId(), member);
         JsonResponses.comment(request, "keep-alive");
-        var keepAlive =
-                new KeepAliveTimer(request.vertx(), KeepAliveTimer.INTERVAL, () -> JsonResponses.comment(request, "keep-alive"));
+        var keepAlive = new KeepAliveTimer(
+                request.vertx(), KeepAliveTimer.INTERVAL, () -> JsonResponses.comment(request, "keep-alive"));
         request.addEndHandler(_ -> {
             keepAlive.stop();
             rooms.leave(member);
@@ -60,7 +60,9 @@ final class TabLobby {
         return sender != null
                 && sender.modelId().equals(room)
                 && rooms.find(sender, signal.path("to").stringValue("")) instanceof HttpServerResponse receiver
-                && send(receiver, JsonResponses.object().put("from", sender.peerId()).put(kind, text));
+                && send(
+                        receiver,
+                        JsonResponses.object().put("from", sender.peerId()).put(kind, text));
     }
 
     private static boolean send(HttpServerResponse tab, ObjectNode event) {

@@ -119,7 +119,8 @@ public final class InFlightRequest {
                     prefill = null;
                 }
                 case JobMessage.GenerationEvent.Prefilling progress -> prefill = progress;
-                case JobMessage.Waiting waiting -> lacksMachines = !waiting.reason().isEmpty();
+                case JobMessage.Waiting waiting ->
+                    lacksMachines = !waiting.reason().isEmpty();
                 default -> {}
             }
         }

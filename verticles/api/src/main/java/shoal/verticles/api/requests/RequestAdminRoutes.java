@@ -14,9 +14,9 @@ import shoal.codec.member.Member;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Right;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.LocalSwarmRecords;
@@ -25,8 +25,8 @@ import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
 import shoal.verticles.order.RequestList;
 import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.peer.PeerNetwork;
+import shoal.verticles.peer.PeerRefusedException;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Lets a machine's user list and cancel requests: on an administrator those of the whole swarm, and elsewhere that machine's. */
@@ -43,7 +43,12 @@ public final class RequestAdminRoutes {
     private final @Nullable RequestAdminHandler here;
 
     /** @param book null in a role's process */
-    public RequestAdminRoutes(PeerNetwork peers, CommandBus bus, JsonBodyParser bodies, @Nullable LocalSwarmRecords book, InFlightRequests open) {
+    public RequestAdminRoutes(
+            PeerNetwork peers,
+            CommandBus bus,
+            JsonBodyParser bodies,
+            @Nullable LocalSwarmRecords book,
+            InFlightRequests open) {
         this.peers = peers;
         this.bus = bus;
         this.bodies = bodies;

@@ -54,7 +54,8 @@ public final class ClusterStateView {
     }
 
     public Future<SwarmPicture> whole(boolean confirmed) {
-        return (confirmed ? bus.clusterState(true) : unconfirmed.ask()).onSuccess(swarm -> inventory = swarm.inventory());
+        return (confirmed ? bus.clusterState(true) : unconfirmed.ask())
+                .onSuccess(swarm -> inventory = swarm.inventory());
     }
 
     /** For the models' requests and keep-alives, which a member of a large swarm learns only by asking its controllers. */
@@ -183,8 +184,10 @@ public final class ClusterStateView {
 
     /** As {@link MachineNames#remedy}, for a state that lists its machines; empty unless it waits for more. */
     public String remedy(StatusMessage.SwarmState state) {
-        Function<Predicate<StatusMessage.NodeState>, Set<NodeId>> ids = which ->
-                state.nodes().stream().filter(which).map(StatusMessage.NodeState::node).collect(Collectors.toSet());
+        Function<Predicate<StatusMessage.NodeState>, Set<NodeId>> ids = which -> state.nodes().stream()
+                .filter(which)
+                .map(StatusMessage.NodeState::node)
+                .collect(Collectors.toSet());
         return state.waitsForNodes()
                 ? MachineNames.of(inventory.members())
                         .remedy(
@@ -204,7 +207,9 @@ public final class ClusterStateView {
 
     /** The machine that has handed a request on; null for one that came here directly. */
     public @Nullable NodeId forwarder(RoutingContext request) {
-        return isForwarded(request) ? NodeId.parse(request.request().getHeader(CoordinatorProxyServer.FORWARDER)) : null;
+        return isForwarded(request)
+                ? NodeId.parse(request.request().getHeader(CoordinatorProxyServer.FORWARDER))
+                : null;
     }
 
     public boolean isForwarded(RoutingContext request) {

@@ -62,7 +62,12 @@ public final class CoordinatorProxyClient {
 
     private record Asked(NodeId coordinator, String model) {}
 
-    public CoordinatorProxyClient(PeerNetwork peers, ClusterStateView clusterView, LocalJobSubmitter own, ApiMetrics metrics, String cluster) {
+    public CoordinatorProxyClient(
+            PeerNetwork peers,
+            ClusterStateView clusterView,
+            LocalJobSubmitter own,
+            ApiMetrics metrics,
+            String cluster) {
         this.peers = peers;
         this.clusterView = clusterView;
         this.own = own;
@@ -119,7 +124,8 @@ public final class CoordinatorProxyClient {
         return peer.has(Feature.TAKEOVER)
                 ? peer.ask(StreamKind.GENERATE, new Frame.AskDuty(peer.has(Feature.MACHINE) ? root : null), ASK_TIMEOUT)
                         .map(Frame.OnDuty.class::cast)
-                : clusterView.whole(false)
+                : clusterView
+                        .whole(false)
                         .map(swarm -> new Frame.OnDuty(
                                 root,
                                 swarm.cardsOf(model.file())
@@ -147,7 +153,8 @@ public final class CoordinatorProxyClient {
 
     /** Has the other coordinators wake their sleeping nodes, and completes with whether one has. */
     Future<Boolean> wake() {
-        return clusterView.whole(false)
+        return clusterView
+                .whole(false)
                 .compose(swarm -> peers.connected()
                         .compose(all -> Future.all(all.stream()
                                 .filter(peer -> peer.isCoordinatorOf(cluster))
@@ -163,8 +170,10 @@ public final class CoordinatorProxyClient {
 
     /** Asks a coordinator of each model on the other machines for a JSON page. An error is a page too. */
     public Future<List<JsonNode>> askOthers(String path, String user, int maxBytes) {
-        return clusterView.whole(true)
-                .compose(swarm -> CoordinatorHttpClient.ofEach(peers, swarm.others().speakers(), path, user, maxBytes));
+        return clusterView
+                .whole(true)
+                .compose(swarm ->
+                        CoordinatorHttpClient.ofEach(peers, swarm.others().speakers(), path, user, maxBytes));
     }
 
     /**
@@ -192,7 +201,8 @@ public final class CoordinatorProxyClient {
 
     /** As {@link #offer}, until one has what the request asks for. */
     public Future<Boolean> offerToAny(RoutingContext request) {
-        return clusterView.of(request, true)
+        return clusterView
+                .of(request, true)
                 .compose(swarm -> offer(request, swarm, _ -> true, status -> status != 404 && status != 503));
     }
 

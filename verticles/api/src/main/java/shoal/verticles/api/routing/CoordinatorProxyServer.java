@@ -241,7 +241,8 @@ public final class CoordinatorProxyServer {
                 return;
             }
             JobMessage.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
-            if (!requests.takesJobs(file) && !(job instanceof JobMessage.StartGeneration text && text.resumed() != null)) {
+            if (!requests.takesJobs(file)
+                    && !(job instanceof JobMessage.StartGeneration text && text.resumed() != null)) {
                 // After NOT_READY the job's owner would ask here again and again.
                 tell(new JobMessage.GenerationEvent.Failed(
                         ErrorCode.BUSY,

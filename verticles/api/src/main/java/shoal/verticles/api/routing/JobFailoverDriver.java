@@ -15,8 +15,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.requests.InFlightRequest;
-import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.driver.StateMachineDriver;
 
 /** Drives an {@link AnswerOwner}, which keeps one job of this machine's client going at whichever coordinator leads. One event loop. */
@@ -77,7 +77,8 @@ public final class JobFailoverDriver {
         this.client = ((Consumer<JobMessage>) tab::hear).andThen(client);
         driver = new StateMachineDriver<>(proxy.vertx(), owner, new Input.Tick<>(), this::carryOut, (_, _) -> {
             cancel();
-            client.accept(new JobMessage.GenerationEvent.Failed(ErrorCode.INTERNAL, "this machine failed; its log says why"));
+            client.accept(
+                    new JobMessage.GenerationEvent.Failed(ErrorCode.INTERNAL, "this machine failed; its log says why"));
         });
         listed = request.add(job, this::withdraw);
     }
@@ -166,7 +167,8 @@ public final class JobFailoverDriver {
             case Effect.End<JobMessage>(JobMessage last) ->
                 end(hasMoved && last instanceof JobMessage.GenerationEvent.Ended whole ? whole.timedBy(clock) : last);
             case Effect.Fail<JobMessage>(String why) ->
-                end(new JobMessage.GenerationEvent.Failed(accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
+                end(new JobMessage.GenerationEvent.Failed(
+                        accepted == null ? ErrorCode.NOT_READY : ErrorCode.LOST, why));
         }
     }
 
@@ -219,7 +221,8 @@ public final class JobFailoverDriver {
                 client.accept(first);
             }
             case JobMessage.GenerationAccepted _ -> {}
-            case JobMessage.GenerationEvent.Prefilling prefill when prefill.text().isEmpty() -> {}
+            case JobMessage.GenerationEvent.Prefilling prefill
+            when prefill.text().isEmpty() -> {}
             case JobMessage.GenerationEvent.Prefilling prefill -> {
                 spokeNanos = System.nanoTime();
                 awaited.accept(prefill.text());

@@ -21,7 +21,8 @@ public final class KeepAliveParser {
     /** As {@link Demand#keepMillis}. */
     public static long millis(JsonNode body) {
         JsonNode value = body.path("keep_alive");
-        if (!RequestFields.isGiven(value) || value.isString() && value.asString().isBlank()) {
+        if (!RequestFields.isGiven(value)
+                || value.isString() && value.asString().isBlank()) {
             return Demand.UNSAID;
         }
         double millis = value.isNumber()

@@ -186,7 +186,8 @@ public final class ModelRouter {
             requests.requireOpen(request::putHeader);
             meter.requireTokens(request);
         }
-        return clusterView.find(request.isForwarded(), body.path("model").asString(""), meansDefault)
+        return clusterView
+                .find(request.isForwarded(), body.path("model").asString(""), meansDefault)
                 .compose(model -> Future.future(done -> {
                     if (isJob && !request.isOver()) {
                         list(request, model, done::tryFail);
@@ -253,7 +254,8 @@ public final class ModelRouter {
                                     .recover(failure ->
                                             isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)),
                             // The machine with the files may only sleep.
-                            refusal -> clusterView.of(request.isForwarded(), false)
+                            refusal -> clusterView
+                                    .of(request.isForwarded(), false)
                                     .compose(swarm -> isFirst ? wake(swarm, model) : Future.succeededFuture(false))
                                     .otherwise(false)
                                     .compose(woke -> woke ? admit(model, isJob) : Future.failedFuture(refusal)));

@@ -112,7 +112,10 @@ final class ProxyMessageCodec {
             }
             case JobMessage.CancelGeneration _ -> begin(Kind.DISCARD);
             case JobMessage.FinishGeneration _ -> begin(Kind.FINISH);
-            case JobMessage.GenerationAccepted(String model, JobMessage.Tokenized prompt, List<JobMessage.Warning> warnings) -> {
+            case JobMessage.GenerationAccepted(
+                    String model,
+                    JobMessage.Tokenized prompt,
+                    List<JobMessage.Warning> warnings) -> {
                 begin(Kind.ACCEPTED).putText(model);
                 putTokens(prompt.ids());
                 putList(
@@ -370,7 +373,8 @@ final class ProxyMessageCodec {
                 case 0 -> new JobMessage.Prompt.Text(text());
                 case 1 -> new JobMessage.Prompt.Tokens(list(this::number));
                 case 2 ->
-                    new JobMessage.Prompt.Gap(text(), text(), list(() -> new JobMessage.Prompt.Gap.Excerpt(text(), text())));
+                    new JobMessage.Prompt.Gap(
+                            text(), text(), list(() -> new JobMessage.Prompt.Gap.Excerpt(text(), text())));
                 case 3 -> JSON.readValue(bytes(), JobMessage.Prompt.Chat.class);
                 default -> {
                     var frames = new ArrayList<Frame>();

@@ -21,7 +21,8 @@ final class RemoteJobAttempt implements JobAttempt {
     private boolean isSent;
 
     /** @param heard as for {@link LocalJobSubmitter#start}; a stream that breaks is {@link ErrorCode#NOT_READY} */
-    RemoteJobAttempt(Vertx vertx, Future<FrameStream> opening, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
+    RemoteJobAttempt(
+            Vertx vertx, Future<FrameStream> opening, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
         this.vertx = vertx;
         this.heard = heard;
         stream = opening;

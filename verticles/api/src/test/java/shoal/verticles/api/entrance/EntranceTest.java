@@ -41,8 +41,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
@@ -52,9 +52,9 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.membership.Administrator;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.membership.PeopleKeys;
-import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.peer.PeerAuthorizer;
@@ -133,7 +133,8 @@ final class EntranceTest {
         var entrance =
                 new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
         vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
-        vertx.deployVerticle(_ -> entrance.start(_ -> {}, new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE), 8080))
+        vertx.deployVerticle(_ -> entrance.start(
+                        _ -> {}, new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE), 8080))
                 .await();
         return new Machine(book, peers, bus, keys);
     }

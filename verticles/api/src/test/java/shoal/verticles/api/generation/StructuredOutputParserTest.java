@@ -44,6 +44,7 @@ class StructuredOutputParserTest {
     }
 
     private static String read(String body) {
-        return StructuredOutputParser.read((ObjectNode) JsonMapper.shared().readTree(body.replace("SCHEMA", "{\"enum\":[7]}")));
+        return StructuredOutputParser.read(
+                (ObjectNode) JsonMapper.shared().readTree(body.replace("SCHEMA", "{\"enum\":[7]}")));
     }
 }

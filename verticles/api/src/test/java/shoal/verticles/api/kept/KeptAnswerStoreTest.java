@@ -9,9 +9,9 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerReplica;
 import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiException;
 

@@ -12,8 +12,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.member.Charter;
 import shoal.codec.people.Person;
 import shoal.verticles.bus.JobMessage;
-import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.PeopleKeys;
+import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.SwarmStore;
 
 final class TokenQuotaMeterTest {

@@ -175,7 +175,8 @@ public final class CommandPeer implements AutoCloseable {
         ModelFileStore store;
         try {
             BlockHasher blocks = hasher.join();
-            LibraryLoading.Loading<ModelFileStore, IOException> opening = () -> ModelFileStore.open(storeDirectory, blocks);
+            LibraryLoading.Loading<ModelFileStore, IOException> opening =
+                    () -> ModelFileStore.open(storeDirectory, blocks);
             store = PASSING.contains(storeDirectory) ? LibraryLoading.toItsEnd(opening) : opening.load();
         } catch (IOException | RuntimeException failure) {
             vertx.close();

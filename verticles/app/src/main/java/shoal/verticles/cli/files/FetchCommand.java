@@ -240,7 +240,9 @@ public final class FetchCommand implements Callable<Integer> {
         if (WebAddress.isMeant(what)) {
             return fetchAddress(WebAddress.parse(what), progress);
         }
-        TransferMessage.Part part = layers == null ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Layers(LayerRange.parse(layers));
+        TransferMessage.Part part = layers == null
+                ? new TransferMessage.Part.Whole()
+                : new TransferMessage.Part.Layers(LayerRange.parse(layers));
         TorrentLink link = link();
         var origins = new LinkedHashSet<>(from);
         var servers = new LinkedHashSet<>(webSeeds);
@@ -306,8 +308,8 @@ public final class FetchCommand implements Callable<Integer> {
             }
             double seconds = progress.seconds();
             handOn(peer.vertx, server, seconds, progress);
-            serving.forEach(
-                    id -> BlockingWait.await(peer.undeploy(id))); // Peers would ask for pieces of a file that has moved.
+            serving.forEach(id ->
+                    BlockingWait.await(peer.undeploy(id))); // Peers would ask for pieces of a file that has moved.
             for (Fetched each : fetched) {
                 StoredFile stored = peer.store.find(each.result.piecesRoot()).orElseThrow();
                 Path path = stored.isWhole() ? place(peer, stored, each.name) : each.result.path();
@@ -351,7 +353,8 @@ public final class FetchCommand implements Callable<Integer> {
     }
 
     private List<Metainfo> open(CommandPeer peer, TorrentLink link) {
-        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, out)));
+        List<Metainfo> files =
+                BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, out)));
         if (layers != null && (files.size() > 1 || files.getFirst().isProvisional())) {
             throw new MalformedException("--layers needs one file with a v2 tree, and " + link
                     + (files.size() > 1 ? " has " + files.size() + " files" : " has only SHA-1 hashes")
@@ -489,7 +492,8 @@ public final class FetchCommand implements Callable<Integer> {
         } finally {
             progress.endLine();
         }
-        var bytes = TransferMessage.Source.named(Map.of(TransferMessage.Source.HTTP, done.http(), TransferMessage.Source.LOCAL, done.local()));
+        var bytes = TransferMessage.Source.named(
+                Map.of(TransferMessage.Source.HTTP, done.http(), TransferMessage.Source.LOCAL, done.local()));
         tellEnd(
                 bytes,
                 done.path(),

@@ -50,7 +50,8 @@ public final class LsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        List<ExternalModel> others = withOthers ? new ExternalModelScanner(environment.variables()).models() : List.of();
+        List<ExternalModel> others =
+                withOthers ? new ExternalModelScanner(environment.variables()).models() : List.of();
         List<OfflineStoreListing> catalogs = store.isAbsent()
                 ? List.of(OfflineStoreListing.absent(
                         StoredModels.of(environment.variables()).root()))
@@ -70,7 +71,9 @@ public final class LsCommand implements Callable<Integer> {
                         .filter(item -> !item.elsewhere())
                         .mapToLong(OfflineStoreListing.Item::heldBytes)
                         .sum()
-                + fromWeb.stream().mapToLong(PartialHttpDownload.Left::heldBytes).sum();
+                + fromWeb.stream()
+                        .mapToLong(PartialHttpDownload.Left::heldBytes)
+                        .sum();
         if (json) {
             var all = new LinkedHashMap<String, Object>();
             all.put("store", catalog.root().toString());
@@ -104,7 +107,10 @@ public final class LsCommand implements Callable<Integer> {
     }
 
     private void printForScripts(
-            List<OfflineStoreListing.Item> items, List<PartialHttpDownload.Left> fromWeb, long own, OfflineStoreListing catalog) {
+            List<OfflineStoreListing.Item> items,
+            List<PartialHttpDownload.Left> fromWeb,
+            long own,
+            OfflineStoreListing catalog) {
         for (OfflineStoreListing.Item item : items) {
             environment
                     .out()

@@ -31,8 +31,8 @@ import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.hub.HubToken;
 import shoal.verticles.hub.ExternalModelScanner;
+import shoal.verticles.hub.HubToken;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufListing;
@@ -136,7 +136,8 @@ final class MagnetModel {
             List<Path> likely = others.stream()
                     .filter(file -> Links.needsPublic(link) || file.toString().endsWith(name))
                     .toList();
-            Optional<Metainfo> found = new LocalFileFinder(store, List.of(), () -> likely).identify(hashes().getFirst(), name);
+            Optional<Metainfo> found =
+                    new LocalFileFinder(store, List.of(), () -> likely).identify(hashes().getFirst(), name);
             if (found.isPresent()) {
                 store.begin(found.get(), 0);
             }
@@ -153,7 +154,8 @@ final class MagnetModel {
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));
         BlockingWait.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
-        List<Metainfo> files = BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link)));
+        List<Metainfo> files =
+                BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link)));
         Metainfo first = files.getFirst();
         if (early && !first.isProvisional()) {
             Gguf header = header(peer, first);
@@ -186,8 +188,8 @@ final class MagnetModel {
 
     /** @throws MalformedException if it is no model that can run here */
     private static Gguf header(CommandPeer peer, Metainfo file) throws IOException {
-        try (ModelFile start =
-                ModelFile.openSparse(ask(peer, file, new TransferMessage.Part.Header()).path(), Presence.ALL)) {
+        try (ModelFile start = ModelFile.openSparse(
+                ask(peer, file, new TransferMessage.Part.Header()).path(), Presence.ALL)) {
             Architectures.config(start.header());
             boolean isPart = SplitSet.joinedName(file.name()) != null
                     || start.header().metadata().keySet().stream().anyMatch(key -> key.startsWith(ShardKeys.PREFIX));
@@ -201,7 +203,7 @@ final class MagnetModel {
     }
 
     private static TransferMessage.FileFetched ask(CommandPeer peer, Metainfo file, TransferMessage.Part part) {
-        return BlockingWait.await(
-                peer.bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
+        return BlockingWait.await(peer.bus.ask(
+                BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
     }
 }

@@ -9,15 +9,19 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.hub.ExternalModel;
 import shoal.verticles.store.OfflineStoreListing;
-import shoal.verticles.store.StoredFile;
 import shoal.verticles.store.PartialHttpDownload;
+import shoal.verticles.store.StoredFile;
 
 /** Lays a store's files out for a person, within the terminal's width. */
 final class StoreText {
     private StoreText() {}
 
     static String of(
-            List<OfflineStoreListing.Item> items, List<PartialHttpDownload.Left> fromWeb, long ownBytes, Path root, TerminalSize size) {
+            List<OfflineStoreListing.Item> items,
+            List<PartialHttpDownload.Left> fromWeb,
+            long ownBytes,
+            Path root,
+            TerminalSize size) {
         var rows = new ArrayList<List<String>>(List.of(List.of("FILE", "SIZE", "NOTE")));
         for (OfflineStoreListing.Item item : items) {
             // A loan is a cache on its way to another machine.

@@ -75,7 +75,8 @@ public final class TorrentCommand implements Callable<Integer> {
         Metainfo metainfo = hash(environment, file);
         TorrentLink link = (isV2
                         ? TorrentLink.of(TorrentInfo.v2(metainfo), metainfo)
-                        : version.of(TorrentMetadataCache.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()))))
+                        : version.of(
+                                TorrentMetadataCache.Variants.of(metainfo, FileHasher.sha1s(file, metainfo.pieces()))))
                 .with(announce, List.of(), servers);
         String name = file.getFileName() + ".torrent";
         Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;

@@ -100,7 +100,8 @@ public final class TrackerCommand implements Callable<Integer> {
         environment.println(tracker.describe());
         SeedCommand.adopt(environment, peer, files);
         ConsoleLog.onlyWarnings(environment, PieceServerVerticle.class.getPackageName());
-        BlockingWait.await(peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files)));
+        BlockingWait.await(
+                peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile, files)));
         String torrents = BlockingWait.await(
                 peer.deploy(new TorrentVerticle(environment, peer.store, peer.bus, peer.profile, tracker.forSeeder())));
         environment.lifetime().atExit("trackers", () -> BlockingWait.await(peer.undeploy(torrents)));

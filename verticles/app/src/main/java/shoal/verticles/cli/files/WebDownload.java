@@ -22,17 +22,17 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.EarlyHeaderCheck;
 import shoal.verticles.progress.Progress;
-import shoal.verticles.store.StoreFileMover;
-import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.GgufListing;
+import shoal.verticles.store.GgufTruncationCheck;
 import shoal.verticles.store.PartialHttpDownload;
+import shoal.verticles.store.StoreFileMover;
 import shoal.verticles.web.DownloadFileName;
+import shoal.verticles.web.HttpDownloadClient;
+import shoal.verticles.web.HttpDownloadResponse;
 import shoal.verticles.web.HttpStatusException;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.HttpDownloadClient;
-import shoal.verticles.web.HttpDownloadResponse;
 
 /**
  * Downloads a file from a plain web server, given only its address. It uses one stream, hashes it as it arrives, and

@@ -16,9 +16,9 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.web.FileRepair;
+import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpRangeReader;
 import shoal.verticles.web.RetryPolicy;
-import shoal.verticles.web.HttpDownloadClient;
 
 /** Turns a web address into a file. Each address has a folder below the store, and is downloaded once. */
 final class WebModel {

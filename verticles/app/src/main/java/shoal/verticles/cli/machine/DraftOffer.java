@@ -25,7 +25,8 @@ record DraftOffer(String name, long size, String command) {
      */
     static @Nullable DraftOffer of(JsonNode pulled, List<JsonNode> all, List<String> options) {
         long size = pulled.path("size").asLong(0);
-        ModelCatalogue.Entry draft = ModelCatalogue.draftFor(pulled.path("source").asString(""), size);
+        ModelCatalogue.Entry draft =
+                ModelCatalogue.draftFor(pulled.path("source").asString(""), size);
         if (draft == null
                 || all.stream()
                         .anyMatch(each -> !each.path("state").asString("").equals("failed")

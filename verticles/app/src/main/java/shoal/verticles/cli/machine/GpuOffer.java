@@ -9,10 +9,10 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.gpu.GgmlInstaller;
 import shoal.verticles.gpu.GpuState;
-import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.EnvironmentSettings;
+import shoal.verticles.machine.MachineSettings;
+import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.order.Order;
 
 /** Offers in a terminal to install ggml for a GPU that is idle without it. */

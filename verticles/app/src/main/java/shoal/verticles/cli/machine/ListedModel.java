@@ -12,8 +12,8 @@ import shoal.codec.member.Member;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.hub.ModelPreview;
-import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.order.Order;
 import shoal.verticles.store.OfflineStoreListing;
 

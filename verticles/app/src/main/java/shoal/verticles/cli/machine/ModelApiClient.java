@@ -29,7 +29,9 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** The swarm's models, through the HTTP API of the machine that runs here. */
 public record ModelApiClient(
-        Environment environment, SwarmHttpClient page, @Nullable MachineStore machine) {
+        Environment environment,
+        SwarmHttpClient page,
+        @Nullable MachineStore machine) {
     private static final int MOST_NAMED = 6;
 
     /** For a swarm that is known by its address alone. */

@@ -67,7 +67,8 @@ public final class PullCommand extends ModelsCommand {
                             + ", but no draft file of Gemma 4 was found with it. If you have one: shoal cp MODEL NAME --draft FILE");
         }
         ModelApiClient.note(environment, "adding " + file.name() + " (" + ByteSize.text(file.size()) + ")");
-        String _ = swarm.create(name, ModelApiClient.about(name).put("from", name).put("draft", file.name()));
+        String _ =
+                swarm.create(name, ModelApiClient.about(name).put("from", name).put("draft", file.name()));
         return swarm.require(name);
     }
 

@@ -10,8 +10,8 @@ import java.util.stream.Collectors;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.machine.ShowCommand;
 import shoal.verticles.cli.machine.ModelApiClient;
+import shoal.verticles.cli.machine.ShowCommand;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
@@ -301,8 +301,10 @@ final class ChatLoop {
 
     private void load(String typed) throws IOException, InterruptedException {
         String name = conversation.swarm().require(typed).path("name").asString();
-        JsonNode saved =
-                conversation.swarm().call("/api/show", ModelApiClient.about(name)).path("messages");
+        JsonNode saved = conversation
+                .swarm()
+                .call("/api/show", ModelApiClient.about(name))
+                .path("messages");
         conversation.use(name);
         settings.system = null; // It would hide the one that was saved.
         conversation.reset();

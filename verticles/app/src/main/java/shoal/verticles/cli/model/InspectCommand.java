@@ -46,8 +46,8 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.hub.ModelPreview;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -19,8 +19,8 @@ import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.PidFile;
-import shoal.verticles.prefix.RemotePrefillClient;
 import shoal.verticles.prefix.DiskPrefixSource;
+import shoal.verticles.prefix.RemotePrefillClient;
 
 /** The options that load a prompt's prefix from a file or a peer, instead of prefilling it here. */
 final class PrefixOptions {
@@ -91,8 +91,7 @@ final class PrefixOptions {
         }
         for (Path root : List.of(store, Path.of(DefaultStore.NAME))) {
             for (String command : List.of("join", "up")) {
-                Optional<PidFile> note =
-                        PidFile.read(root.resolve(command).resolve("node"));
+                Optional<PidFile> note = PidFile.read(root.resolve(command).resolve("node"));
                 if (note.isPresent()) {
                     String secret = note.get().secretFile();
                     return new Target(note.get().quic(), secret == null ? null : Path.of(secret));
@@ -129,7 +128,8 @@ final class PrefixOptions {
         CacheFormat sent = prefillType == null ? model.cacheFormat() : CacheFormat.of(prefillType.strip());
         model.generator()
                 .takePromptsFrom(inTurn(
-                        shelf, new RemotePrefillClient(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {
+                        shelf,
+                        new RemotePrefillClient(() -> asker.connect(target.address()), stage, kind, sent, outcome -> {
                             remoteTokens = outcome.tokens();
                             environment.note(ErrorLine.printable(outcome.words()));
                         })));

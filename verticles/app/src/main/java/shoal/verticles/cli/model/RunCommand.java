@@ -113,7 +113,8 @@ public final class RunCommand implements Callable<Integer> {
         try (var _ = new LoadNotice(environment, swarm.page(), name)) {
             swarm.call(
                     "/api/generate",
-                    ModelApiClient.about(name).put("keep_alive", isPiped || !words.isEmpty() ? settings.keepAlive : null));
+                    ModelApiClient.about(name)
+                            .put("keep_alive", isPiped || !words.isEmpty() ? settings.keepAlive : null));
         }
         if (!isPiped && words.isEmpty()) {
             new ChatLoop(environment, conversation).converse(_ -> {});
@@ -135,7 +136,8 @@ public final class RunCommand implements Callable<Integer> {
                     TerminalSize.now(environment).wrap("You have: ", ErrorLine.printable(ModelApiClient.some(own)))
                             + "\n");
         }
-        List<ModelRecommendation> picks = ModelRecommendation.of(Capacities.survey(environment, store, ModelRecommendation.needs()));
+        List<ModelRecommendation> picks =
+                ModelRecommendation.of(Capacities.survey(environment, store, ModelRecommendation.needs()));
         picks.forEach(pick -> environment.println(pick.text() + "\n"));
         environment.note("Name a model: shoal run "
                 + Stream.concat(

@@ -42,7 +42,8 @@ final class SwarmConversation extends Conversation {
 
     @Override
     JsonNode describe() throws IOException, InterruptedException {
-        return swarm().call("/api/show", ModelApiClient.about(fields.path("model").asString()));
+        return swarm().call(
+                        "/api/show", ModelApiClient.about(fields.path("model").asString()));
     }
 
     @Override

@@ -29,11 +29,11 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.Suggestion;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.machine.EnvironmentSettings;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.SavedSettings;
 import shoal.verticles.machine.SettingNames;
 import shoal.verticles.machine.SettingScope;
-import shoal.verticles.machine.EnvironmentSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -344,6 +344,8 @@ public final class ConfigCommand implements Callable<Integer> {
     private void sign(MachineStore signer, String key, JsonNode value) throws IOException {
         signer.give(new Order.Configure(key, value));
         machine = new MachineStore(
-                environment, signer.path(), LocalSwarmRecords.open(signer.path()).orElseThrow());
+                environment,
+                signer.path(),
+                LocalSwarmRecords.open(signer.path()).orElseThrow());
     }
 }

@@ -47,7 +47,9 @@ public final class MembersCommand implements Callable<Integer> {
                         : MembersText.table(
                                         roster,
                                         models,
-                                        status == null ? ModelReplicationReport.remembered(found.book()) : status.copies(),
+                                        status == null
+                                                ? ModelReplicationReport.remembered(found.book())
+                                                : status.copies(),
                                         MembersText.mirrors(found.book().roster()))
                                 + MembersText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;

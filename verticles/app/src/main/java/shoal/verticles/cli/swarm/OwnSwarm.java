@@ -67,7 +67,8 @@ record OwnSwarm(Environment environment, MachineStore machine) {
         }
         swarms.migrate();
         if (new SwarmSwitchMigration(store).hasHistory()) {
-            MachineOptions.enter(environment, store, LocalSwarmRecords.machineKey(store).nodeId(), true);
+            MachineOptions.enter(
+                    environment, store, LocalSwarmRecords.machineKey(store).nodeId(), true);
         }
         if (swarms.resumable().orElse(null) instanceof LocalSwarmRecords own) {
             SavedSettings saved = SavedSettings.read(store);

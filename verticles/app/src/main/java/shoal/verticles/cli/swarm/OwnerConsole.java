@@ -61,7 +61,12 @@ final class OwnerConsole implements AutoCloseable {
     private boolean hasStarted;
     private long waitsSinceNanos = System.nanoTime();
 
-    OwnerConsole(Environment environment, OwnerMembership owner, LocalSwarmRecords book, ProgressDisplay out, boolean invites) {
+    OwnerConsole(
+            Environment environment,
+            OwnerMembership owner,
+            LocalSwarmRecords book,
+            ProgressDisplay out,
+            boolean invites) {
         this.environment = environment;
         this.out = out;
         this.owner = owner;

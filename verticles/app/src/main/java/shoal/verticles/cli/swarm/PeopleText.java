@@ -21,8 +21,8 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.identity.SwarmNames;
-import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.order.Reply;
 
 /** Lays the answers of {@link PeopleAdminHandler} out for a terminal. */

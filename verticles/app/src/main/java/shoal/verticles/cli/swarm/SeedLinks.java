@@ -37,7 +37,11 @@ import shoal.verticles.store.GgufListing;
  * @param lock keeps a second process from replacing the links
  */
 record SeedLinks(
-        Path folder, List<String> names, Map<String, String> projectors, List<DownloadingModel> arriving, FileChannel lock)
+        Path folder,
+        List<String> names,
+        Map<String, String> projectors,
+        List<DownloadingModel> arriving,
+        FileChannel lock)
         implements AutoCloseable {
 
     private static final String NOTES = "arriving";

@@ -281,15 +281,20 @@ final class ModelArrivalTest {
             BlockingWait.await(node.deploy(new PieceFetcherVerticle(
                             Environment.ofProcess(), node.endpoint, node.store, node.bus, node.profile, List.of())
                     .alsoFrom(List.of(Links.read(seeder.link(), Path::of)))));
-            Function<TransferMessage.Part, io.vertx.core.Future<TransferMessage.FileFetched>> fetch = part -> node.bus.ask(
-                    BusAddresses.FETCH, new TransferMessage.FetchFile(metainfo.piecesRoot(), metainfo.name(), List.of(), part));
+            Function<TransferMessage.Part, io.vertx.core.Future<TransferMessage.FileFetched>> fetch =
+                    part -> node.bus.ask(
+                            BusAddresses.FETCH,
+                            new TransferMessage.FetchFile(metainfo.piecesRoot(), metainfo.name(), List.of(), part));
             var begun = new Semaphore(0);
             node.bus.listen(BusAddresses.FETCH_BEGUN, _ -> begun.release());
             var rest = fetch.apply(new TransferMessage.Part.Rest());
             begun.acquire();
             // The first layer has the rows that are withheld, so it cannot have come with the rest.
             var first = new TransferMessage.FetchFile(
-                    metainfo.piecesRoot(), metainfo.name(), List.of(), new TransferMessage.Part.Layers(new LayerRange(0, 0)));
+                    metainfo.piecesRoot(),
+                    metainfo.name(),
+                    List.of(),
+                    new TransferMessage.Part.Layers(new LayerRange(0, 0)));
             node.bus.ask(BusAddresses.FETCH, first);
             begun.acquire();
             node.bus.tell(BusAddresses.FETCH_WITHDRAWN, first);

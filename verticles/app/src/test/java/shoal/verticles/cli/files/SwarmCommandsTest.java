@@ -294,7 +294,8 @@ class SwarmCommandsTest {
             Metainfo now = TorrentCommand.hash(Environment.ofProcess(), file);
             assertEquals(new DhtMessage.Withdraw(metainfo.piecesRoot()), told.poll(20, TimeUnit.SECONDS));
             assertEquals(
-                    new TransferMessage.FileStored(now.piecesRoot(), now.infoHash().hash(), "model.gguf", other.length),
+                    new TransferMessage.FileStored(
+                            now.piecesRoot(), now.infoHash().hash(), "model.gguf", other.length),
                     told.poll(20, TimeUnit.SECONDS));
             JsonNode fetched = fetch("a", now.infoHash().toHex(), "--from", address);
             assertEquals(other.length, bytes(fetched, "peers"));

@@ -25,9 +25,9 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.MachineCapacity;
-import shoal.verticles.forecast.PlacementForecast;
-import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.ModelRecommendation;
+import shoal.verticles.forecast.ModelRequirements;
+import shoal.verticles.forecast.PlacementForecast;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.hub.ModelCatalogue;
 
@@ -35,7 +35,8 @@ class ForecastTest {
     private static final long GB = 1_000_000_000;
     private static final SwarmCapacity SWARM = new SwarmCapacity(
             List.of(
-                    new MachineCapacity("laptop", "a", 12 * GB, 4, 4, Map.of(GgmlType.Q4_K, 10 * GB), 0, Offloading.NONE),
+                    new MachineCapacity(
+                            "laptop", "a", 12 * GB, 4, 4, Map.of(GgmlType.Q4_K, 10 * GB), 0, Offloading.NONE),
                     new MachineCapacity("desk", "b", 8 * GB, 4, 4, Map.of(GgmlType.Q4_K, 40 * GB), 0, Offloading.NONE),
                     new MachineCapacity("older", "c", 4 * GB, 4, 4, Map.of(), 200_000_000, Offloading.NONE)),
             List.of());
@@ -110,8 +111,9 @@ class ForecastTest {
         Map<GgmlType, Long> speeds =
                 Stream.of(GgmlType.values()).collect(Collectors.toMap(type -> type, _ -> speed * GB));
         var pc = new MachineCapacity("pc", "a", 100 * GB, 4, 4, speeds, 0, Offloading.NONE);
-        String text =
-                ModelRecommendation.of(new SwarmCapacity(List.of(pc), List.of())).getFirst().text();
+        String text = ModelRecommendation.of(new SwarmCapacity(List.of(pc), List.of()))
+                .getFirst()
+                .text();
         assertEquals(expected, text.replaceAll("(?s).*(Slower).*|.*", "$1"), text);
     }
 
@@ -155,7 +157,8 @@ class ForecastTest {
 
     @Test
     void whatDoesNotFitAGpuTakesTheCpusTime() {
-        var pc = new MachineCapacity("pc", "a", 32 * GB, 4, 4, Map.of(GgmlType.Q4_K, 400 * GB), 0, new Offloading(8 * GB, 10));
+        var pc = new MachineCapacity(
+                "pc", "a", 32 * GB, 4, 4, Map.of(GgmlType.Q4_K, 400 * GB), 0, new Offloading(8 * GB, 10));
         PlacementForecast forecast = new SwarmCapacity(List.of(pc), List.of()).forecast(needs(20, 0, 20));
         assertEquals(1 / (8.0 / 400 + 12.0 / 40 + SwarmCapacity.TOKEN_SECONDS), forecast.tokensPerSecond(), 1e-6);
     }

@@ -92,7 +92,8 @@ public final class BanList {
         });
         bus.listen(BusAddresses.BUSY, _ -> pulse.wake());
         endpoint.onPeer(_ -> pulse.wake());
-        convicted = verdict -> bus.tell(BusAddresses.VERDICTS, new ProofMessage.VerdictsHeard(verdict.judge(), List.of(verdict)));
+        convicted = verdict ->
+                bus.tell(BusAddresses.VERDICTS, new ProofMessage.VerdictsHeard(verdict.judge(), List.of(verdict)));
         return look();
     }
 

@@ -100,7 +100,8 @@ public final class ExpertPrediction {
                         "no stage of " + model.name() + " pages experts, so a gatekeeper has nothing to do."
                                 + " It needs a mixture, and nodes with compute.expertBytes.");
             }
-            return onWorker(() -> new ExpertPredictorQuery.ExpertPredictorReport(clusters == null ? describe() : train(clusters)));
+            return onWorker(() ->
+                    new ExpertPredictorQuery.ExpertPredictorReport(clusters == null ? describe() : train(clusters)));
         });
     }
 

@@ -187,7 +187,8 @@ public final class TensorParallelController {
     }
 
     /** What each choice would give for a pipeline, with the leaders' latest figures. Empty if one of its nodes has just gone. */
-    public Future<Map<String, Object>> report(TensorParallelPlanning.Layout layout, PlacementPlanner.Question placement) {
+    public Future<Map<String, Object>> report(
+            TensorParallelPlanning.Layout layout, PlacementPlanner.Question placement) {
         return (choice.isOff() ? Future.succeededFuture(formed) : refresh())
                 .compose(present -> choice.report(layout, placement, overseer.usable(Map.copyOf(reports)), present));
     }

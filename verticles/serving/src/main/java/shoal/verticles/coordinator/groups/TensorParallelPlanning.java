@@ -102,7 +102,9 @@ public final class TensorParallelPlanning {
             Layout layout, Map<NodeId, GroupMessage.Report> reports, List<TensorParallelController.Formed> present) {
         experience.retain(members.ids());
         experience.observe(
-                present.stream().collect(Collectors.toMap(TensorParallelController.Formed::group, TensorParallelController.Formed::standings)),
+                present.stream()
+                        .collect(Collectors.toMap(
+                                TensorParallelController.Formed::group, TensorParallelController.Formed::standings)),
                 System.nanoTime());
         if (!members.ids().containsAll(layout.leaders())) {
             // A failover is under way, and the other stages' groups will be needed after it.
@@ -151,7 +153,8 @@ public final class TensorParallelPlanning {
     }
 
     /** Where no node could help, nothing is surveyed, and no node opens its port. */
-    private Future<GroupQuestion> surveyed(TensorParallelPlanInputs facts, List<TensorParallelController.Formed> present) {
+    private Future<GroupQuestion> surveyed(
+            TensorParallelPlanInputs facts, List<TensorParallelController.Formed> present) {
         LinkTimes pinged = placing.links();
         return onWorker(() -> {
                     var ways = new HashSet<>(GroupPlanner.ways(unsurveyed(facts, pinged)));
@@ -176,7 +179,8 @@ public final class TensorParallelPlanning {
     }
 
     /** A running group is judged by its own times, and the fetch of its rows would lower a measurement. */
-    private static Set<Distances.Way> withoutRunning(Set<Distances.Way> ways, List<TensorParallelController.Formed> present) {
+    private static Set<Distances.Way> withoutRunning(
+            Set<Distances.Way> ways, List<TensorParallelController.Formed> present) {
         return ways.stream()
                 .filter(way -> present.stream()
                         .map(TensorParallelController.Formed::group)
@@ -238,7 +242,8 @@ public final class TensorParallelPlanning {
                 .toList();
     }
 
-    private static Optional<Crew> running(List<TensorParallelController.Formed> present, LayerRange layers, NodeId leader) {
+    private static Optional<Crew> running(
+            List<TensorParallelController.Formed> present, LayerRange layers, NodeId leader) {
         return present.stream()
                 .map(TensorParallelController.Formed::group)
                 .filter(group -> group.layers().equals(layers) && group.leader().equals(leader))

@@ -84,7 +84,8 @@ public final class TensorParallelStatus {
      *
      * @param rounds two before it and two after it; a group that is not in all of them is left out
      */
-    public static List<ProofMessage.ProvenHelp> during(List<List<TensorParallelController.Formed>> rounds, Pipeline through) {
+    public static List<ProofMessage.ProvenHelp> during(
+            List<List<TensorParallelController.Formed>> rounds, Pipeline through) {
         var helpers = new ArrayList<ProofMessage.ProvenHelp>();
         for (TensorParallelController.Formed last : rounds.getLast()) {
             List<StatusMessage.GroupState> states = rounds.stream()
@@ -115,7 +116,8 @@ public final class TensorParallelStatus {
         return helpers;
     }
 
-    private static ProofMessage.ProvenHelp.Rise rise(List<StatusMessage.GroupMember> seen, ToLongFunction<StatusMessage.GroupMember> count) {
+    private static ProofMessage.ProvenHelp.Rise rise(
+            List<StatusMessage.GroupMember> seen, ToLongFunction<StatusMessage.GroupMember> count) {
         long[] counts = seen.stream().mapToLong(count).toArray();
         return new ProofMessage.ProvenHelp.Rise(counts[2] - counts[1], counts[3] - counts[0]);
     }

@@ -39,8 +39,8 @@ public final class ImageInputPipeline {
     private final Profile profile;
     private final ProjectorFinder finder;
     private final CoordinatorDriver driver;
-    private final ImageEmbeddingCache cache =
-            new ImageEmbeddingCache(Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
+    private final ImageEmbeddingCache cache = new ImageEmbeddingCache(
+            Math.min(MAX_CACHE_BYTES, Runtime.getRuntime().maxMemory() / 3));
     private final WorkerExecutor readers;
 
     /** Damage shows only when an image is decoded. Its client will send it again as history, where a note must stand for it. */
@@ -139,7 +139,8 @@ public final class ImageInputPipeline {
                 () -> entries.values().forEach(ImageEmbeddingCache.Entry::release));
     }
 
-    private Future<?> encode(ProjectorFinder.Found projector, Picture image, Pixels pixels, ImageEmbeddingCache.Entry entry) {
+    private Future<?> encode(
+            ProjectorFinder.Found projector, Picture image, Pixels pixels, ImageEmbeddingCache.Entry entry) {
         var frame = new Frame.EncodePicture(
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
         int values = image.grid().tokens() * projector.config().vectorWidth();

@@ -23,9 +23,9 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFileSelector;
 import shoal.verticles.coordinator.model.ModelOrigin;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Finds the model's projector among the files that the bootstraps seed, and reads its header. One event loop. */

@@ -46,7 +46,8 @@ public final class DraftModelFinder {
 
     private record Setback(long atNanos, long pauseNanos) {}
 
-    public DraftModelFinder(Vertx vertx, CommandBus bus, Profile.Compute compute, ServedModel model, DraftThread drafts) {
+    public DraftModelFinder(
+            Vertx vertx, CommandBus bus, Profile.Compute compute, ServedModel model, DraftThread drafts) {
         this.vertx = vertx;
         this.bus = bus;
         this.compute = compute;
@@ -112,7 +113,8 @@ public final class DraftModelFinder {
     private Future<Path> fetch(Frame.FileEntry file, TransferMessage.Part part) {
         return bus.ask(
                         BusAddresses.FETCH,
-                        new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
+                        new TransferMessage.FetchFile(
+                                        file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
                                 .as(Urgency.SPEEDUP))
                 .map(fetched -> fetched.path());
     }

@@ -20,9 +20,9 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
-import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
@@ -50,7 +50,12 @@ public final class ModelFinder {
     private @Nullable String linkForNodes;
 
     public ModelFinder(
-            Vertx vertx, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelPreset preset, ModelOrigin origin) {
+            Vertx vertx,
+            PeerNetwork endpoint,
+            CommandBus bus,
+            Profile profile,
+            ModelPreset preset,
+            ModelOrigin origin) {
         given = origin.weights();
         overlays = origin.overlays();
         source = origin.source();

@@ -75,7 +75,8 @@ public final class HeartbeatMonitor {
      * @param epoch the newest that was given out here
      * @param close how closely the serving nodes are watched
      */
-    public HeartbeatMonitor(Vertx vertx, PeerNetwork endpoint, Supplier<Epoch> epoch, Liveness.Bounds close, Listener listener) {
+    public HeartbeatMonitor(
+            Vertx vertx, PeerNetwork endpoint, Supplier<Epoch> epoch, Liveness.Bounds close, Listener listener) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.epoch = epoch;

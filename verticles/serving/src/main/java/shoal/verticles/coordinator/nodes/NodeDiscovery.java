@@ -73,7 +73,12 @@ public final class NodeDiscovery {
     }
 
     public NodeDiscovery(
-            Vertx vertx, CommandBus bus, NodeCommandClient commands, Profile profile, HeartbeatMonitor watch, Listener listener) {
+            Vertx vertx,
+            CommandBus bus,
+            NodeCommandClient commands,
+            Profile profile,
+            HeartbeatMonitor watch,
+            Listener listener) {
         this.vertx = vertx;
         this.bus = bus;
         this.commands = commands;
@@ -157,7 +162,8 @@ public final class NodeDiscovery {
                         watch.over(answer.result().contact());
                         bus.tell(
                                 BusAddresses.MILESTONE,
-                                new LifecycleMessage.Reached(StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
+                                new LifecycleMessage.Reached(
+                                        StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
                         LOG.info(
                                 "{}: {}{}",
                                 how,

@@ -156,7 +156,8 @@ public final class PlacementService {
     public record Improvement(@Nullable Planned better, long searchNanos, Map<NodeId, ExpertShare> shares) {}
 
     /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
-    public Future<Improvement> improve(ServedModel model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
+    public Future<Improvement> improve(
+            ServedModel model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return Future.join(measureWays(all), learnDisks(model)).compose(_ -> {
             LinkTimes links = links();
@@ -253,7 +254,8 @@ public final class PlacementService {
     }
 
     /** An older node would refuse layers whose tables do not fit its memory. */
-    private static List<Long> partBytes(ServedModel model, List<LayerWeights.Part> parts, List<Result.Capabilities> nodes) {
+    private static List<Long> partBytes(
+            ServedModel model, List<LayerWeights.Part> parts, List<Result.Capabilities> nodes) {
         boolean leavesTables =
                 nodes.stream().allMatch(node -> node.architectures().contains(Abilities.TABLES));
         return parts.stream()

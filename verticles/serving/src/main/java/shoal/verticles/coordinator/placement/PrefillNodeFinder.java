@@ -52,7 +52,9 @@ public final class PrefillNodeFinder {
                     && profile.coordinator().trusts(node.node())
                     && (answers || !node.standsBack())) {
                 double speed = speeds.get(node.node()) instanceof LikeSpeeds.Settled known ? known.bytesPerSecond() : 0;
-                Stream.concat(answering.rangesOf(node.node()), PlacementService.member(model, node, "", false).loaded().stream())
+                Stream.concat(
+                                answering.rangesOf(node.node()),
+                                PlacementService.member(model, node, "", false).loaded().stream())
                         .distinct()
                         .forEach(layers -> holders.add(new LayerHolders.Holder(node.contact(), layers, speed)));
             }

@@ -22,8 +22,8 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
-import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.model.ModelFinder;
+import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
@@ -50,7 +50,12 @@ public final class ShardLoadClient {
 
     private record Sent(NodeId node, Command.LoadShard load) {}
 
-    public ShardLoadClient(PeerNetwork endpoint, CommandBus bus, NodeCommandClient commands, NodeDiscovery members, ModelFinder finder) {
+    public ShardLoadClient(
+            PeerNetwork endpoint,
+            CommandBus bus,
+            NodeCommandClient commands,
+            NodeDiscovery members,
+            ModelFinder finder) {
         this.finder = finder;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -91,7 +96,8 @@ public final class ShardLoadClient {
         bus.tell(
                 BusAddresses.MILESTONE,
                 new LifecycleMessage.Reached(
-                        StartupMilestone.LOAD_SENT, "sent LOAD_SHARD { shard_id: " + shard + " } to " + node.toShortHex()));
+                        StartupMilestone.LOAD_SENT,
+                        "sent LOAD_SHARD { shard_id: " + shard + " } to " + node.toShortHex()));
         var coming = new Standing.Spare(node, shard);
         firstLayers.put(coming, usable);
         var sent = new Sent(node, load);

@@ -98,7 +98,8 @@ final class GenerationTrace {
                 computes = true;
                 next("prefill");
             }
-            case RequestEvent.PromptRead prefilled -> whole.set("gen_ai.usage.cache_read.input_tokens", prefilled.cached());
+            case RequestEvent.PromptRead prefilled ->
+                whole.set("gen_ai.usage.cache_read.input_tokens", prefilled.cached());
             case RequestEvent.Token _ -> {
                 if (tokens++ == 0) {
                     exportStages(false);

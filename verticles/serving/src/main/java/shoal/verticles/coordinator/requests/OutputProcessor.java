@@ -21,8 +21,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TokenLogprob;
-import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 
@@ -154,7 +154,8 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 .toList();
     }
 
-    private JobMessage.GenerationEvent ended(RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
+    private JobMessage.GenerationEvent ended(
+            RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
         return new JobMessage.GenerationEvent.Ended(
                 rest,
                 hasEnough || decoder.stopText() != null ? Frame.StopReason.STOP : end.reason(),
@@ -164,8 +165,8 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 clock.firstMicros(),
                 clock.totalMicros(),
                 end.through().hops().stream()
-                        .map(hop ->
-                                new JobMessage.StageRun(hop.node().id(), hop.shard().layers(), hop.kernels()))
+                        .map(hop -> new JobMessage.StageRun(
+                                hop.node().id(), hop.shard().layers(), hop.kernels()))
                         .toList(),
                 end.recoveries(),
                 end.provenance().exact(),

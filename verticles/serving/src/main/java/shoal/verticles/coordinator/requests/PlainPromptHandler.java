@@ -30,9 +30,9 @@ import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
@@ -105,23 +105,25 @@ public record PlainPromptHandler(
                     Promise<Result.Generated> whole = Promise.promise();
                     var tokens = new ArrayList<Integer>();
                     var text = new StringBuilder();
-                    OutputProcessor response = respond(List.of(), false, new ResponseTiming(System.nanoTime()), news -> {
-                        switch (news) {
-                            case JobMessage.GenerationEvent.Token piece -> {
-                                tokens.add(piece.token().id());
-                                text.append(text(piece.events()));
-                            }
-                            case JobMessage.GenerationEvent.Ended end ->
-                                whole.complete(new Result.Generated(
-                                        prompt,
-                                        tokens,
-                                        text + text(end.events()),
-                                        end.reason().name().toLowerCase(Locale.ROOT)));
-                            case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) ->
-                                whole.tryFail(new CommandException(code, message));
-                            case JobMessage.GenerationEvent.PromptScored _, JobMessage.GenerationEvent.Prefilling _ -> {}
-                        }
-                    });
+                    OutputProcessor response =
+                            respond(List.of(), false, new ResponseTiming(System.nanoTime()), news -> {
+                                switch (news) {
+                                    case JobMessage.GenerationEvent.Token piece -> {
+                                        tokens.add(piece.token().id());
+                                        text.append(text(piece.events()));
+                                    }
+                                    case JobMessage.GenerationEvent.Ended end ->
+                                        whole.complete(new Result.Generated(
+                                                prompt,
+                                                tokens,
+                                                text + text(end.events()),
+                                                end.reason().name().toLowerCase(Locale.ROOT)));
+                                    case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) ->
+                                        whole.tryFail(new CommandException(code, message));
+                                    case JobMessage.GenerationEvent.PromptScored _,
+                                            JobMessage.GenerationEvent.Prefilling _ -> {}
+                                }
+                            });
                     engine.submit(
                             Request.generation(
                                     response.request(),
@@ -165,7 +167,8 @@ public record PlainPromptHandler(
                     case Frame.AskPlan(int sequences) ->
                         bus.ask(
                                         BusAddresses.PLAN,
-                                        new StatusMessage.AskPlan(sequences == Frame.AskPlan.AS_CONFIGURED ? null : sequences))
+                                        new StatusMessage.AskPlan(
+                                                sequences == Frame.AskPlan.AS_CONFIGURED ? null : sequences))
                                 .map(told -> new Frame.Plan(JsonMapper.shared().writeValueAsString(told.report())))
                                 .onSuccess(this::reply)
                                 .onFailure(failure -> refuse(ErrorCode.NOT_READY, failure));

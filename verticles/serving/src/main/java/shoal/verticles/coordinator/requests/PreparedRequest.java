@@ -150,7 +150,8 @@ record PreparedRequest(
                 : new Progress(had.tokens(), had.provenance().inexact(), had.recoveries());
     }
 
-    Request request(long id, JobMessage.StartGeneration job, int maxTokens, List<PictureSpan> images, Progress progress) {
+    Request request(
+            long id, JobMessage.StartGeneration job, int maxTokens, List<PictureSpan> images, Progress progress) {
         JobMessage.Client client = job.client();
         var features = EnumSet.of(RequestFeature.DRAFTS);
         if (job.scorePrompt()) {

@@ -29,10 +29,10 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.verticles.bus.BusAddresses;
-import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.LifecycleMessage;
+import shoal.verticles.bus.ResponseTiming;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.images.ImageChat;
@@ -148,7 +148,8 @@ public final class RequestPreprocessor {
                         () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
     }
 
-    private Future<JobMessage.Admission> admit(JobMessage.StartGeneration job, List<JobMessage.Warning> warnings, ResponseTiming clock) {
+    private Future<JobMessage.Admission> admit(
+            JobMessage.StartGeneration job, List<JobMessage.Warning> warnings, ResponseTiming clock) {
         ServedModel model = driver.serving();
         return ImageChat.hasImages(job.prompt())
                 ? pictures.read(model, job.prompt(), job.user()).compose(chat -> admit(job, warnings, clock, chat))
@@ -156,7 +157,10 @@ public final class RequestPreprocessor {
     }
 
     private Future<JobMessage.Admission> admit(
-            JobMessage.StartGeneration job, List<JobMessage.Warning> warnings, ResponseTiming clock, @Nullable ImageChat chat) {
+            JobMessage.StartGeneration job,
+            List<JobMessage.Warning> warnings,
+            ResponseTiming clock,
+            @Nullable ImageChat chat) {
         ServedModel model = driver.knownModel();
         // An answer that began with more memory goes on as far as the stages hold it, and then waits for others.
         int context = job.resumed() != null || job.prompt() instanceof JobMessage.Prompt.Journalled
@@ -225,8 +229,8 @@ public final class RequestPreprocessor {
                 && progress.tokens().isEmpty()) {
             Journal.Answer answer = inJournal(begun.id(), job.user());
             if (answer == null) {
-                return Future.succeededFuture(
-                        new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "the answer is kept no longer. Ask again."));
+                return Future.succeededFuture(new JobMessage.GenerationEvent.Failed(
+                        ErrorCode.LOST, "the answer is kept no longer. Ask again."));
             }
             progress = Objects.requireNonNull(driver.state()).progressOf(answer, response::tell);
             if (answer.ended() instanceof Frame.JournalEnded end) {
@@ -342,8 +346,8 @@ public final class RequestPreprocessor {
                     if (texts.getLast().length > limit) {
                         outcome.complete(new JobMessage.PromptTooLong(texts.getLast().length, limit));
                     } else if (!running.containsKey(job.id())) {
-                        outcome.complete(
-                                new JobMessage.GenerationEvent.Failed(ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
+                        outcome.complete(new JobMessage.GenerationEvent.Failed(
+                                ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence()));
                     } else {
                         engine.submit(Request.embedding(id, job.user(), texts), null, event -> {
                             if (event instanceof RequestEvent.Embedded(List<float[]> vectors)) {

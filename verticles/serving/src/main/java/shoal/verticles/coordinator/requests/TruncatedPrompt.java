@@ -41,8 +41,8 @@ record TruncatedPrompt(JobMessage.Prompt prompt, JobMessage.Warning warning) {
             case JobMessage.Prompt.Gap gap ->
                 new TruncatedPrompt(
                         new JobMessage.Prompt.Tokens(model.encode(gap, limit)),
-                        JobMessage.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to " + limit
-                                + ": what is farthest from the gap is left out"));
+                        JobMessage.Warning.truncated("the prompt of " + tokens.size() + " tokens was truncated to "
+                                + limit + ": what is farthest from the gap is left out"));
             case JobMessage.Prompt.Chat chat ->
                 chat(chat, images, tokens.size(), limit, wanted.maxTokens() < context && !wanted.lenient(), model);
         };
@@ -62,7 +62,12 @@ record TruncatedPrompt(JobMessage.Prompt prompt, JobMessage.Warning warning) {
     }
 
     private static TruncatedPrompt chat(
-            JobMessage.Prompt.Chat chat, @Nullable ImageChat images, int tokens, int limit, boolean isNamed, ServedModel model) {
+            JobMessage.Prompt.Chat chat,
+            @Nullable ImageChat images,
+            int tokens,
+            int limit,
+            boolean isNamed,
+            ServedModel model) {
         var turns = new ChatTruncationPoints(chat.messages());
         IntUnaryOperator size = cut -> images == null
                 ? model.encode(turns.from(cut, chat), null).size()

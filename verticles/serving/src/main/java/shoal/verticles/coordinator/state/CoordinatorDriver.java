@@ -93,7 +93,8 @@ public final class CoordinatorDriver {
 
     /** Whether its model is known, and has this root. Any thread may ask. */
     public boolean isFor(@Nullable Hash256 root) {
-        return model instanceof ServedModel known && known.manifest().modelRoot().equals(root);
+        return model instanceof ServedModel known
+                && known.manifest().modelRoot().equals(root);
     }
 
     public ServedModel knownModel() {

@@ -22,8 +22,8 @@ import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.groups.TensorParallelStatus;
 import shoal.verticles.coordinator.groups.TensorParallelController;
+import shoal.verticles.coordinator.groups.TensorParallelStatus;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.requests.EngineDriver;
@@ -39,7 +39,8 @@ public final class PipelineProof {
     private final NodeCommandClient commands;
     private final Profile profile;
 
-    public PipelineProof(EngineDriver engine, TensorParallelController groups, NodeCommandClient commands, Profile profile) {
+    public PipelineProof(
+            EngineDriver engine, TensorParallelController groups, NodeCommandClient commands, Profile profile) {
         this.engine = engine;
         this.groups = groups;
         this.commands = commands;

@@ -29,8 +29,8 @@ import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
-import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.HeartbeatMonitor;
+import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.coordinator.placement.PlacementService;
 
@@ -98,7 +98,8 @@ public final class SwarmStatus {
                                 states.add(stateOf(machine));
                             }
                         }
-                        states.sort(Comparator.comparing(StatusMessage.NodeState::role).thenComparing(StatusMessage.NodeState::node));
+                        states.sort(Comparator.comparing(StatusMessage.NodeState::role)
+                                .thenComparing(StatusMessage.NodeState::node));
                         return Future.succeededFuture(states);
                     });
                 });
@@ -148,7 +149,8 @@ public final class SwarmStatus {
     private boolean helps(NodeId node) {
         return groups.get().stream()
                 .flatMap(group -> group.members().stream())
-                .anyMatch(member -> member.node().equals(node) && member.part() != StatusMessage.GroupMember.Part.UNLINKED);
+                .anyMatch(member ->
+                        member.node().equals(node) && member.part() != StatusMessage.GroupMember.Part.UNLINKED);
     }
 
     private String state(NodeId node, String whileWorking) {

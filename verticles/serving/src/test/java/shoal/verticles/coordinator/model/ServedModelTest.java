@@ -40,7 +40,8 @@ class ServedModelTest {
                         GgufWriter.write(keys, stories.tensors()).gguf(), hash, "stories", 1, 1)
                 .vocabulary(List.of(new SplitPlan.ShardFile("shard-0.gguf", hash, new InfoHash(hash), 1)));
 
-        ServedModel model = ServedModel.read(Files.write(folder.resolve("vocabulary.gguf"), vocabulary), ModelPreset.NONE);
+        ServedModel model =
+                ServedModel.read(Files.write(folder.resolve("vocabulary.gguf"), vocabulary), ModelPreset.NONE);
 
         assertEquals(
                 Map.of(SamplingValues.Setting.TEMP, 0.6f), model.recommended().values());

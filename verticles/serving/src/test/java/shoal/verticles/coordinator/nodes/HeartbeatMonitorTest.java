@@ -183,7 +183,11 @@ final class HeartbeatMonitorTest {
             CompletableFuture<Epoch> heard = new CompletableFuture<>();
             other.getOrCreateContext()
                     .runOnContext(_ -> new HeartbeatMonitor(
-                                    other, second, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, new HeartbeatMonitor.Listener() {
+                                    other,
+                                    second,
+                                    () -> Epoch.FIRST,
+                                    Liveness.Bounds.CLOSE,
+                                    new HeartbeatMonitor.Listener() {
                                         @Override
                                         public void lost(NodeId id, String why) {}
 
@@ -252,27 +256,28 @@ final class HeartbeatMonitorTest {
     private HeartbeatMonitor watch(Contact contact, Epoch epoch) {
         CompletableFuture<HeartbeatMonitor> made = new CompletableFuture<>();
         context.runOnContext(_ -> {
-            var watch = new HeartbeatMonitor(ownVertx, own, () -> epoch, Liveness.Bounds.CLOSE, new HeartbeatMonitor.Listener() {
-                @Override
-                public void lost(NodeId id, String why) {
-                    news.add(new News.Lost(id, why));
-                }
+            var watch = new HeartbeatMonitor(
+                    ownVertx, own, () -> epoch, Liveness.Bounds.CLOSE, new HeartbeatMonitor.Listener() {
+                        @Override
+                        public void lost(NodeId id, String why) {
+                            news.add(new News.Lost(id, why));
+                        }
 
-                @Override
-                public void back(NodeId id) {
-                    news.add(new News.Back(id));
-                }
+                        @Override
+                        public void back(NodeId id) {
+                            news.add(new News.Back(id));
+                        }
 
-                @Override
-                public void availability(NodeId id, Availability availability) {
-                    news.add(new News.Available(id, availability));
-                }
+                        @Override
+                        public void availability(NodeId id, Availability availability) {
+                            news.add(new News.Available(id, availability));
+                        }
 
-                @Override
-                public void heardOf(Epoch heard) {
-                    news.add(new News.Heard(heard));
-                }
-            });
+                        @Override
+                        public void heardOf(Epoch heard) {
+                            news.add(new News.Heard(heard));
+                        }
+                    });
             watch.serve(Set.of(contact.id()), Liveness.Bounds.LOOSE);
             watch.over(contact);
             made.complete(watch);

@@ -48,8 +48,8 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         Promise<String> waiting = Promise.promise();
         vertx.runOnContext(_ -> {
             var watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
-            var members =
-                    new NodeDiscovery(vertx, bus, new NodeCommandClient(bus, own.nodeId()), new ProfileReader().read(), watch, this);
+            var members = new NodeDiscovery(
+                    vertx, bus, new NodeCommandClient(bus, own.nodeId()), new ProfileReader().read(), watch, this);
             members.ask(older, "is up")
                     .map(_ -> {
                         assertTrue(members.isWorking(older));

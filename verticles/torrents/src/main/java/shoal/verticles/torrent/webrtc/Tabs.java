@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Throttle;
 import shoal.verticles.config.IceServers;
 import shoal.verticles.config.Profile;
-import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.driver.RateLimitedLog;
+import shoal.verticles.driver.StateMachineDriver;
 
 /** The WebRTC connections of all swarms, and the limits that they share. */
 final class Tabs {
