@@ -3,7 +3,7 @@ package shoal.codec.pipeline;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/** Numbers that come and go, and their maximum. */
+/** A multiset of integers that knows its maximum. */
 final class IntMultiset {
     private final NavigableMap<Integer, Integer> counts = new TreeMap<>();
 

@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.Slice;
 
-/** Slices on their way through the stages. */
+/** One micro-batch in flight: the slices that pass the stages together. */
 final class MicroBatch {
     final int number;
     final List<Slice> slices;

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.NodeId;
 
 /**
- * The reports of the machines that answer, and what follows from them for loading.
+ * The live machines' reports, and what follows from them for loading models.
  *
  * @param reports this machine's own among them
  * @param coordinators the machines that may coordinate, in the order in which they become the steward

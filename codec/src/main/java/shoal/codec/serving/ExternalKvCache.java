@@ -16,7 +16,7 @@ import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.serving.RequestState.Status;
 import shoal.codec.wire.Provenance;
 
-/** A pipeline's KV cache beyond its stages' memory. It joins the scheduler's {@link KvConnector} to the {@link KvMover}. */
+/** A pipeline's KV cache beyond its stages' memory, on disks and spares. It joins the scheduler's {@link KvConnector} to the {@link KvMover}. */
 final class ExternalKvCache {
     /** A prompt goes to the disks at this interval, so that the loss of its stage and coordinator costs only the rest. */
     private static final long KEEP_NANOS = Duration.ofSeconds(20).toNanos();

@@ -31,7 +31,7 @@ import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Slice;
 
 /**
- * One pipeline at work: its stages, their scheduler and their KV cache. The placed pipeline is the <em>primary</em>, and
+ * One running pipeline of a model: its stages, their scheduler and their KV cache. The placed pipeline is the <em>primary</em>, and
  * {@link ReplicaSet} opens further ones on its spares.
  *
  * <p>One {@link Provenance} describes the stages' KV caches. Sequences share prefixes, so once other bits have entered, all that is

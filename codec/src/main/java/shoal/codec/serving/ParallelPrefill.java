@@ -26,7 +26,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
- * Has the spares prefill a long prompt together with the stages (ADR 68). They form a second pipeline of {@link PrefillPipeline}, whose KV pages are
+ * Has the spares prefill a long prompt together with the stages (ADR 68). They form a {@link PrefillPipeline} of sections, whose KV pages are
  * copied into the answering stages as they come. The prompt stays the {@link Scheduler}'s, which only pauses it. So whatever fails here,
  * the stages go on from the last copied page.
  */

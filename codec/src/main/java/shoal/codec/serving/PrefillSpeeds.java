@@ -11,8 +11,8 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
 /**
- * How fast each node prefills prompts, and how fast its link carries KV pages. A token costs more the deeper it lies, so nodes are compared
- * within one chunk, and the last chunk gives the scale.
+ * The measured speeds at which each node prefills, and at which its link carries KV pages. A token costs more the deeper it lies, so
+ * nodes are compared within one chunk, and the last chunk gives the scale.
  */
 final class PrefillSpeeds {
     /** An unmeasured link counts as a gigabit's. No prompt depends on it before it is measured. */

@@ -11,7 +11,7 @@ import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
 
-/** One row of the {@link Engine}'s table. */
+/** The state of one request in the {@link Engine}. */
 final class RequestState {
     /** docs/ARCHITECTURE.md draws these. */
     enum Status {

@@ -8,7 +8,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.internal.serving.KvMover;
 
 /**
- * What all pipelines of one engine share.
+ * The settings and services that all pipelines of one engine share.
  *
  * @param term under which the coordinator leads
  * @param sectionPositions as {@link Engine#sectionPositions}

@@ -3,7 +3,7 @@ package shoal.bridge.convert;
 import java.util.List;
 import shoal.bridge.model.ModelConfig;
 
-/** What a checkpoint of Granite has beyond a plain decoder: four factors, and gate and up in one tensor. */
+/** Converts what a checkpoint of Granite has beyond a plain decoder: four factors, and gate and up in one tensor. */
 final class GraniteConversion {
     private GraniteConversion() {}
 

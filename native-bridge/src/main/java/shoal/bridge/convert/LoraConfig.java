@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import shoal.codec.base.MalformedException;
 
-/** What adapter_config.json says, as PEFT or MLX writes it. */
+/** The settings in adapter_config.json, as PEFT or MLX writes them. */
 record LoraConfig(JsonValue config) {
     static final String MERGE = " Merge it into its model (PEFT's merge_and_unload, or mlx_lm.fuse), and pull that.";
 

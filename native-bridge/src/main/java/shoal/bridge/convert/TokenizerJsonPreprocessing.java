@@ -7,7 +7,7 @@ import shoal.bridge.model.text.TokenizerRules.Spaces;
 import shoal.codec.base.MalformedException;
 
 /**
- * What a tokenizer does to text before BPE, recognised from the structure of tokenizer.json. The file's regular expressions are
+ * The steps that a tokenizer applies to text before BPE, recognised from the structure of tokenizer.json. The file's regular expressions are
  * compared with known ones and never run.
  *
  * @param pre the value of tokenizer.ggml.pre

@@ -1,7 +1,7 @@
 package shoal.codec.internal.pipeline;
 
 /**
- * How fast one pipeline is near the beginning of a context, where all requests cost alike.
+ * The speed of one pipeline near the beginning of a context, where all requests cost alike.
  *
  * @param stepMicros of a micro-batch through all stages, without its tokens
  * @param tokenMicros of each token in it

@@ -1,6 +1,6 @@
 package shoal.codec.internal.pipeline;
 
-/** What a machine's queue and its coordinator's must agree on, so that the one passes on what the other takes. */
+/** The limits on which a machine's request queue and its coordinator's must agree, so that the one passes on what the other takes. */
 public final class QueueLimits {
     /** A chat program sends up to so many requests at once, for a title and the like. */
     public static final int FEW = 4;

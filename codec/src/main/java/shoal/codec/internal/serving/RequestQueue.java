@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.pipeline.QueueLimits;
 
 /**
- * One machine's requests for one model. A window of them is under way, and the rest wait here, where they cost nothing. A request that is
- * under way polls its coordinator, holds a QUIC stream, and is sent again after a failover; the window bounds all of that.
+ * The queue of one machine's requests for one model. A window of them is under way, and the rest wait here, where they cost nothing.
+ * A request that is under way polls its coordinator, holds a QUIC stream, and is sent again after a failover; the window bounds all
+ * of that.
  *
  * <p>Each user has a window of their own, so that the coordinator sees every user, and can share its time fairly.
  *

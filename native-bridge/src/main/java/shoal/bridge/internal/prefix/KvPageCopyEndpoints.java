@@ -10,7 +10,10 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.SharedStage;
 
-/** The two ends of a copy of one sequence's pages within a node. A stage, a spare's memory and a disk each give them, so one loop joins any two. */
+/**
+ * The source and the target of a copy of one sequence's KV pages within a node. A stage, a spare's memory and a disk each give them,
+ * so one loop joins any two.
+ */
 public final class KvPageCopyEndpoints {
     public interface Reader {
         /** Fills in the positions that the pages name. */

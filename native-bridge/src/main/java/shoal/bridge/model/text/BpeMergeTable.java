@@ -2,7 +2,7 @@ package shoal.bridge.model.text;
 
 import java.util.Arrays;
 
-/** Rank and result of each pair of pieces; open addressing over at most half of the slots. The first of equal pairs counts. */
+/** A hash table of the rank and result of each BPE merge, with open addressing over at most half of the slots. The first of equal pairs counts. */
 final class BpeMergeTable {
     private final long[] keys; // left above, right below; -1 is free
     private final int[] ranks;

@@ -21,7 +21,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Where other programs keep their models. The places of all systems are tried everywhere, and so are the defaults beside a variable,
+ * The folders in which other programs keep their models. The places of all systems are tried everywhere, and so are the defaults beside a variable,
  * because a service and a shell often differ in their environment. Only folders that exist are returned, each once.
  */
 record ExternalModelFolders(Map<String, String> variables) {

@@ -21,7 +21,10 @@ import shoal.verticles.config.Variable;
 import shoal.verticles.web.BearerTokens;
 import shoal.verticles.web.HttpDownloadClient;
 
-/** The environment names of {@code huggingface_hub}, with its defaults and precedence. An empty value counts as unset. */
+/**
+ * The hub's settings, from the environment variables of {@code huggingface_hub}, with its defaults and precedence. An empty value
+ * counts as unset.
+ */
 final class HubSettings {
     private static final Pattern VARIABLE = Pattern.compile("\\$(?:\\{(\\w+)}|(\\w+))");
 

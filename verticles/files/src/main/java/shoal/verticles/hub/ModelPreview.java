@@ -19,7 +19,7 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitSet;
 
 /**
- * What is known of a model without its weights. A header that came from the hub has not been checked against a hash.
+ * The facts about a model that are known without its weights. A header that came from the hub has not been checked against a hash.
  *
  * @param path where its GGUF file, or the first of a set, lies or will lie
  * @param size the bytes of that file, or of the whole set

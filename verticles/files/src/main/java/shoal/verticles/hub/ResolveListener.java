@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.RetryPolicy;
 
-/** Hears of downloads and conversions. A model that is ready on disk causes no call. */
+/** Listens to the progress of a model's downloads and conversions. A model that is ready on disk causes no call. */
 public interface ResolveListener extends RetryPolicy.Listener {
     ResolveListener SILENT = new ResolveListener() {
         @Override

@@ -48,7 +48,7 @@ import shoal.verticles.store.V1TorrentUpgrade;
 import shoal.verticles.web.HttpDownloadClient;
 
 /**
- * Downloads one file into the store. It keeps searching for {@link DownloadSourceList}, gets the metadata from one of them, and
+ * Downloads one file into the store. It keeps searching for sources ({@link DownloadSourceList}), gets the metadata from one of them, and
  * leaves the pieces to a {@link PieceTransfer}. Everything runs on one context, except disk access and hashing, which
  * run on workers.
  */

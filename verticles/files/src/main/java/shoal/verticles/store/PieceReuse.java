@@ -22,7 +22,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * Builds pieces of a model from another version of it. A changed header shifts all tensors, so that no piece is where
+ * Builds pieces of a model from an earlier version of it that is on disk. A changed header shifts all tensors, so that no piece is where
  * it was: each piece is assembled from the tensors that it covers, and the store keeps it if its hash is right. All
  * methods block.
  */

@@ -16,7 +16,7 @@ import shoal.codec.base.ByteSize;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.disk.BusyFiles;
 
-/** Moves files into place, and checks the space that they need. */
+/** Moves files into their place in the store, and checks the space that they need. */
 public final class StoreFileMover {
     private StoreFileMover() {}
 

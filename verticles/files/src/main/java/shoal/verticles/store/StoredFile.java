@@ -11,7 +11,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 
 /**
- * A file as the store had it when asked.
+ * A snapshot of one file in the store.
  *
  * @param path where its bytes lie; of a partial file the sparse data file
  * @param verified pieces whose hash was right when they were written or read

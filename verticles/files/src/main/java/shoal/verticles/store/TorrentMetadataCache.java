@@ -18,7 +18,7 @@ import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.disk.AtomicFile;
 
 /**
- * What a store remembers of torrents, in its folder {@code torrents}, so that nothing is asked for or hashed twice. All
+ * A store's cache of torrents' metadata, in its folder {@code torrents}, so that nothing is asked for or hashed twice. All
  * of it can be made again, so a torn file counts as missing. All methods block, and are thread-safe.
  */
 public final class TorrentMetadataCache {

@@ -2,7 +2,7 @@ package shoal.verticles.peer;
 
 import java.net.ConnectException;
 
-/** Why a TCP connection was not made. It goes by the exception's type, since the system words its message in the user's language. */
+/** The reason why a TCP connection was not made. It goes by the exception's type, since the system words its message in the user's language. */
 public enum DialFailure {
     /** The machine is there, and nothing listens on that port. */
     REFUSED,

@@ -9,7 +9,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
 /**
- * Frames both ways on one stream. Handlers run on the context that owns the stream: the one that opened it, or the one
+ * A stream that carries frames in both directions. Handlers run on the context that owns the stream: the one that opened it, or the one
  * that registered for its kind. Frames are held back until {@link #onFrame} is set.
  */
 public interface FrameStream {

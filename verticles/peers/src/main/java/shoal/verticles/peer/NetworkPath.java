@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 
 /**
- * How this side's packets get to a peer at present.
+ * The path that this side's packets take to a peer at present.
  *
  * @param relay the relay that passes them on, as it was named; null on a direct way
  * @param tcp whether they leave this machine over TCP

@@ -14,7 +14,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 
-/** A connection whose hello is done. The peer's id and right are proven; the rest is its own word. */
+/** A connection with a peer, after the handshake. The peer's id and right are proven; the rest is its own word. */
 public interface PeerConnection {
     NodeId id();
 

@@ -23,8 +23,8 @@ import shoal.verticles.peer.NetworkPath;
 import shoal.verticles.peer.TrafficCounters;
 
 /**
- * Carries one QUIC connection on a route that may change. Until the hello is done it keeps its first route; then a {@link PathChoice}
- * decides. On the endpoint's event loop, but for the methods that say how it goes.
+ * The path, or link, of one QUIC connection, whose route may change while it runs. Until the hello is done it keeps its first route;
+ * then a {@link PathChoice} decides. On the endpoint's event loop, but for the methods that say how it goes.
  */
 final class MigratingPath implements UdpPacketRouter.Carrier {
     /** In place of a mark that is not known yet. Only the first packet of a link must name its receiver. */

@@ -11,7 +11,7 @@ import shoal.codec.relay.Mark;
 import shoal.codec.relay.Route;
 
 /**
- * The links of one endpoint, by their numbers. The dialler draws an even number, the other side has the next odd one, and a datagram
+ * The paths of one endpoint, by their numbers. The dialler draws an even number, the other side has the next odd one, and a datagram
  * bears its receiver's. On the endpoint's event loop.
  */
 final class MigratingPaths {

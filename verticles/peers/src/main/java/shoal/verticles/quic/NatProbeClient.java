@@ -22,7 +22,7 @@ import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.NatProbeResult.Mapping;
 import shoal.verticles.quic.NatProbeResult.Strangers;
 
-/** The asker's side of {@link NatProbeServer}: one run against one relay. On the endpoint's event loop. */
+/** Probes this machine's NAT once, against one relay's {@link NatProbeServer}. On the endpoint's event loop. */
 final class NatProbeClient {
     private static final long TIMEOUT_MILLIS = 3000;
 

@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 
 /**
- * What a network allows, as a relay sees it from the outside.
+ * The result of a NAT probe: what a network allows, as a relay sees it from the outside.
  *
  * @param outer where the relay sees this machine's datagrams come from; null if UDP does not reach it
  * @param udpFailure why not, or why the relay made no further checks; else empty

@@ -16,7 +16,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 
 /**
- * A relay's side of {@code shoal doctor}. From a second UDP port it sends three small datagrams to the address that the asker's
+ * Answers the NAT probes of {@code shoal doctor}, on a relay. From a second UDP port it sends three small datagrams to the address that the asker's
  * connection comes from, and to no other. Then it says from which address the asker's datagram reaches that port.
  */
 final class NatProbeServer {

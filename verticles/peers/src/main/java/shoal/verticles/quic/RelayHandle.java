@@ -6,7 +6,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.relay.Route;
 
-/** A relay as links use it: one that this process is registered at, or the one that it runs itself. */
+/** A relay that paths can use: one that this process is registered at, or the one that it runs itself. */
 interface RelayHandle {
     Route.Relayed route();
 

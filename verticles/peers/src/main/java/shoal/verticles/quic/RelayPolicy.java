@@ -3,7 +3,7 @@ package shoal.verticles.quic;
 import shoal.codec.relay.RelayBudget;
 
 /**
- * For whom a process relays, and how much.
+ * Says for whom a process relays, and how much.
  *
  * @param open whether guests may register too
  * @param machines registrations at once

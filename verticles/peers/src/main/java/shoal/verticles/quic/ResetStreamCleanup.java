@@ -5,7 +5,7 @@ import io.netty.handler.codec.quic.QuicStreamChannel;
 import java.lang.reflect.Method;
 import java.util.concurrent.TimeUnit;
 
-/** Netty drops a stream from its connection's table when the peer's FIN comes. After a reset none comes, so this drops it. */
+/** Drops a reset stream from its connection's table. Netty does that only when the peer's FIN comes, and after a reset none comes. */
 final class ResetStreamCleanup {
     /** Until the peer has heard of the reset, Netty would take what it sends for a new stream. */
     private static final long LINGER_SECONDS = 10;

@@ -10,7 +10,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
 
 /**
- * All that peers who have proven nothing can bring into the log: each event at the level debug, and one summary a minute, in which no
+ * Bounds what unauthenticated peers can bring into the log: each event at the level debug, and one summary a minute, in which no
  * word is theirs. For any thread.
  */
 final class StrangerLog {

@@ -23,7 +23,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stands between the socket and the QUIC codecs. Plain QUIC passes untouched. The codecs know a peer whose path may change by an
+ * Routes UDP packets between the socket and the QUIC codecs. Plain QUIC passes untouched. The codecs know a peer whose path may change by an
  * alias, an address that no network has; what they send there goes to the alias's {@link Carrier}. On the endpoint's event loop.
  */
 final class UdpPacketRouter extends ChannelDuplexHandler {

@@ -38,8 +38,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What Vert.x does not let its users set: the size of datagrams, how many go together, when they are flushed, and the socket's buffers. The size of
- * datagrams is the one big lever on CPU per byte. Subclasses of Vert.x's own, internal, classes.
+ * Tunes what Vert.x does not let its users set: the size of datagrams, how many go together, when they are flushed, and the socket's
+ * buffers. The size of datagrams is the one big lever on CPU per byte. Subclasses of Vert.x's own, internal, classes.
  */
 final class UdpTuning {
     /** Fits the loopback interface's packets with room; nothing else is known to carry it. */

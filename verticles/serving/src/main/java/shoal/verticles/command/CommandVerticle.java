@@ -36,7 +36,7 @@ import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.store.StoredLayers;
 
-/** The door for envelopes: checks them once, answers or forwards them, and turns every failure into an error reply. */
+/** Handles command envelopes: checks them once, answers or forwards them, and turns every failure into an error reply. */
 public final class CommandVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(CommandVerticle.class);
 

@@ -63,7 +63,7 @@ import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.trace.Tracer;
 
 /**
- * Finds its model, and then runs a {@link Coordinator} for it: as the leader, which keeps a pipeline standing and takes requests, or as a
+ * Finds a model, and runs a {@link Coordinator} for it: as the leader, which keeps a pipeline up and takes requests, or as a
  * standby. The prompt's text stays here; stages see token ids and activations.
  */
 public final class CoordinatorVerticle extends VerticleBase {

@@ -63,7 +63,7 @@ import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Tells the coordinator what happens to nodes, and carries out its plans and loads. One event loop. */
+/** Drives placement: it tells the coordinator what happens to nodes, and carries out its plans and loads. One event loop. */
 final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.Listener, Audits.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(PlacementDriver.class);
 

@@ -9,7 +9,7 @@ import shoal.bridge.kernel.TriedProvider;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.Offloading;
 
-/** What placement is told about a node's devices. */
+/** Describes a node's devices for placement. */
 final class NodeDevices {
     /** Of a GPU's memory, weights leave this share to contexts and buffers. */
     private static final int CONTEXT_SHARE = 8;

@@ -8,7 +8,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Where a stage's frames go. @param next null for the last stage, and where this node runs the next one too */
+/** Takes the frames that a stage sends. @param next null for the last stage, and where this node runs the next one too */
 record StageOutputSink(@Nullable FrameStream next, FrameStream coordinator) {
     /** The way to the coordinator is opened by every stage, so that each can say why it failed. */
     static Future<StageOutputSink> open(PeerNetwork endpoint, Command.ExecuteTask task) {

@@ -57,7 +57,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.NodeExperts;
 
-/** The stages that are open in this process, and the kernels they run on. Blocking; safe for several threads. */
+/** The registry of the stages that are open in this process, and of the kernels that they run on. Blocking; safe for several threads. */
 public final class StageRegistry implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StageRegistry.class);
 

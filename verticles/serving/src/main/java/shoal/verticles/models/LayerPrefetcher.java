@@ -43,7 +43,7 @@ import shoal.verticles.progress.Progress;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Brings a pulled model's layers to the disks of the machines that will compute them. Nothing is loaded, and nothing depends on it: a
+ * Prefetches a pulled model's layers to the disks of the machines that will compute them. Nothing is loaded, and nothing depends on it: a
  * request fetches what is missing. Its methods block, and may be called on any thread.
  */
 final class LayerPrefetcher {

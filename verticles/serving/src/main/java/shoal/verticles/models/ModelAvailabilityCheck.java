@@ -26,7 +26,7 @@ import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.StoredFile;
 
-/** Finds out whether the files of a model that is waited for can come. It is thread-safe, and blocks. */
+/** Checks whether the files of a model that requests wait for can be fetched. It is thread-safe, and blocks. */
 final class ModelAvailabilityCheck {
     private static final Duration HUB_PATIENCE = Duration.ofSeconds(3);
 

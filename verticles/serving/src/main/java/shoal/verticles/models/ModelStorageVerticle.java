@@ -29,7 +29,10 @@ import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ModelFileStore;
 
-/** A machine's part in keeping the swarm's models. One event loop; what blocks runs on workers, or on threads that end with their work. */
+/**
+ * Pulls, copies and removes models, and keeps this machine's disk in step with the swarm's list. One event loop; what blocks runs on
+ * workers, or on threads that end with their work.
+ */
 public final class ModelStorageVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;

@@ -14,7 +14,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.store.ModelFileStore;
 
-/** What this package's classes use of their machine. */
+/** The services of a machine that this package's classes use. */
 record ModelsContext(
         LocalSwarmRecords book, CommandBus bus, ModelFileStore store, LocalModelFiles disk, Environment environment) {
     Map<String, String> variables() {

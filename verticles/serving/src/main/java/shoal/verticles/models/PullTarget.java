@@ -11,7 +11,7 @@ import shoal.verticles.config.Links;
 import shoal.verticles.hub.ModelResolver;
 
 /**
- * What a client has asked to pull.
+ * The model that a client has asked to pull, by its names.
  *
  * @param shown what the model is listed under, without folders, logins or signatures
  * @param isLocal whether the machine's own user has asked

@@ -30,7 +30,7 @@ import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.web.PermanentFailureException;
 
-/** The work of one {@link PullHandle}: it finds room for a model, gets its files, and describes them. It blocks. */
+/** The task of one pull: it finds room for a model, gets its files, and describes them. It blocks. */
 final class PullTask {
     private final ModelsContext host;
     private final DiskReportCollector disks;

@@ -4,7 +4,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.verticles.membership.CacheOwners;
 
-/** What a machine may keep of conversations at present. The defaults forbid nothing. Any thread may ask. */
+/** Says which conversations' KV caches a machine may keep at present. The defaults forbid nothing. Any thread may ask. */
 interface KvRetentionPolicy {
     default CacheOwners owners() {
         return CacheOwners.NONE;

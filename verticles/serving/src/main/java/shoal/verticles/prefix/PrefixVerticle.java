@@ -38,7 +38,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.store.ModelFileStore;
 
-/** Does what a coordinator asks about kept prefixes. Files travel between nodes by the piece server and the fetcher. */
+/** Stores, lends and restores kept prefixes at a coordinator's request. Files travel between nodes by the piece server and the fetcher. */
 public final class PrefixVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(PrefixVerticle.class);
 

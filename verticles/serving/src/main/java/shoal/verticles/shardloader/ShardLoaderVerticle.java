@@ -58,7 +58,7 @@ import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * The chain of a shard on its way into memory: loaded? → here on disk? → fetch it → open its layers.
+ * Loads shards: it fetches a shard's file unless that is on disk, and opens its layers.
  */
 public final class ShardLoaderVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ShardLoaderVerticle.class);

@@ -22,7 +22,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * What a client wants generated, whichever API it speaks. Each vendor's package rewrites its body to OpenAI's fields, which are read
+ * A client's request for a generation, whichever API it speaks. Each vendor's package rewrites its body to OpenAI's fields, which are read
  * here. {@link shoal.verticles.api.http.FieldSupportTable} has dealt with the fields that are not honoured.
  *
  * @param prompts one for each choice of the answer

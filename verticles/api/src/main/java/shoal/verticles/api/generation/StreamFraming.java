@@ -2,7 +2,7 @@ package shoal.verticles.api.generation;
 
 import tools.jackson.databind.node.ObjectNode;
 
-/** How the events of a stream lie on the wire. */
+/** The framing of a stream's events on the wire. */
 public enum StreamFraming {
     /** Server-sent events (HTML standard, section 9.2) with an {@code id}, and {@code [DONE]} as the last. */
     NUMBERED_EVENTS,

@@ -1,4 +1,4 @@
 package shoal.verticles.api.generation;
 
-/** A vendor's request in Shoal's terms. */
+/** A vendor's request, translated to Shoal's terms. */
 public record TranslatedRequest(GenerationRequest request, ResponseOptions form) {}

@@ -3,7 +3,7 @@ package shoal.verticles.api.http;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.bus.JobMessage;
 
-/** A request that is answered with an error. Types and codes are OpenAI's; an {@link ErrorFormat} writes them for a client. */
+/** An error with which a request is answered. Types and codes are OpenAI's; an {@link ErrorFormat} writes them for a client. */
 public final class ApiException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -3,7 +3,7 @@ package shoal.verticles.api.http;
 import com.sun.management.UnixOperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
 
-/** How many HTTP connections the system's limit of open files leaves room for. */
+/** The number of HTTP connections that the system's limit of open files allows. */
 final class FileDescriptorLimit {
     /** For models, peers and logs. */
     private static final int RESERVED = 384;

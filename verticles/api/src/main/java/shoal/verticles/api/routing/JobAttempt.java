@@ -1,6 +1,6 @@
 package shoal.verticles.api.routing;
 
-/** One coordinator's work on a job. */
+/** One coordinator's attempt at a job. */
 interface JobAttempt {
     /** As {@link Local.FinishGeneration}. */
     void finish();

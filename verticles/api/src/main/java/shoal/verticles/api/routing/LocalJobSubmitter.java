@@ -22,7 +22,7 @@ import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.StatusMessage;
 
 /**
- * Gives this process's coordinators their jobs, whichever machine their clients talk to, and counts their tokens.
+ * Submits jobs to this process's coordinators, whichever machine their clients talk to, and counts their tokens.
  * One event loop.
  */
 public final class LocalJobSubmitter {

@@ -28,8 +28,8 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Takes a request where {@link Routing} says. Generations and embeddings are answered here, and only their jobs travel, so that they
- * outlive their coordinator. Any other request is handed on as it is. One event loop.
+ * Routes a request to the coordinator that {@link Routing} names. Generations and embeddings are answered here, and only their jobs
+ * travel, so that they outlive their coordinator. Any other request is handed on as it is. One event loop.
  */
 public final class ModelRouter {
     /** A request whose coordinator has changed on its way waits for the load again.  */

@@ -24,7 +24,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Has models loaded for requests, and tells their clients why they wait. One event loop. */
+/** Loads models on demand for requests, and tells their clients why they wait. One event loop. */
 public final class OnDemandModelLoader {
     private static final long POLL_MILLIS = 20;
     private static final int MOST_POLLS = 250;

@@ -9,7 +9,7 @@ import shoal.codec.wire.Frame;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.peer.FrameStream;
 
-/** A job at another machine's coordinator. One event loop. */
+/** An attempt at a job by another machine's coordinator. One event loop. */
 final class RemoteJobAttempt implements JobAttempt {
     /** A reset would drop the wish to discard on its way. An older coordinator needs one, since it reads that wish as one to finish. */
     private static final long DISCARD_MILLIS = 2000;

@@ -14,7 +14,10 @@ import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.node.ObjectNode;
 
-/** Who waits for a request on its way through queue, load and routing: an HTTP client, or this machine in a client's place. One event loop. */
+/**
+ * A client that waits while its request is queued, its model loaded and its route found: an HTTP client, or this machine in a
+ * client's place. One event loop.
+ */
 public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedClient {
     /** The coordinator that the request's jobs go to first; null for this machine's. */
     @Nullable NodeId coordinator;

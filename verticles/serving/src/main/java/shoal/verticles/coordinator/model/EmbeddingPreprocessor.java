@@ -15,7 +15,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.TextBatchHead;
 import shoal.verticles.bus.JobMessage;
 
-/** What a coordinator needs of an embedding model or a reranker to turn a request into tokens. */
+/** Tokenizes the inputs of a request for an embedding model or a reranker. */
 public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
     /** Bounds the memory of a request: a long query counts once for each document. */
     static final int MAX_TOKENS = 1 << 20;

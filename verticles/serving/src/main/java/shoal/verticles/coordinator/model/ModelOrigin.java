@@ -5,7 +5,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 
 /**
- * What a machine knows of its coordinator's model. What is null is looked for at the bootstraps, as the profile says.
+ * The source of a coordinator's model, as far as its machine knows it. What is null is looked for at the bootstraps, as the profile says.
  *
  * @param rosterBytes the size of the models in a member's roster; 0 for any other coordinator
  * @param source what the model was pulled or named as; null where only its file has a name

@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.bus.JobMessage;
 
 /**
- * The places where a conversation's beginning can be cut off: before a message of the user, and after the user's last one before each
- * step of an agent. No cut lies between a call and its result. System messages and the user's last message stay on either side of it.
+ * The points at which a conversation's beginning can be cut off: before a message of the user, and after the user's last one before
+ * each step of an agent. No cut lies between a call and its result. System messages and the user's last message stay on either side
+ * of it.
  */
 final class ChatTruncationPoints {
     private final List<?> messages;

@@ -10,7 +10,7 @@ import shoal.verticles.bus.JobMessage;
 import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.ServedModel;
 
-/** What is left of a prompt that was too long, and the words that tell its client so. */
+/** A prompt that was truncated to fit the context, and the warning for its client. */
 record TruncatedPrompt(JobMessage.Prompt prompt, JobMessage.Warning warning) {
     /** A truncated prompt leaves this part of the context to an answer that may be as long. */
     private static final int ANSWER_PART = 4;
