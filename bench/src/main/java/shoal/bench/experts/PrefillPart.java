@@ -33,7 +33,7 @@ import shoal.verticles.prefix.RemotePrefillClient;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.store.FileHasher;
 
-/** A node with all cores prefills a prompt for a weaker asker over QUIC on loopback. An asker that is as fast reads it itself. */
+/** A node with all cores prefills a prompt for a weaker asker over QUIC on loopback. An asker that is as fast prefills it itself. */
 final class PrefillPart implements Part {
     private static final int TOKENS = 512;
     private static final int TINY_TOKENS = 160;

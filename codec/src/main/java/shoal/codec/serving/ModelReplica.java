@@ -241,7 +241,7 @@ final class ModelReplica {
         cache.advance(new EngineInput.Tick()); // The two above may have admitted a sequence, or queued a mirror.
     }
 
-    /** Like a kept prefix, shared prefilling gives the stages pages that they have not computed. */
+    /** Like a kept prefix, parallel prefill gives the stages pages that they have not computed. */
     private boolean mayShare(long session) {
         return stands
                 && !pagesExperts

@@ -53,7 +53,7 @@ class DraftPolicyTest {
     }
 
     @Test
-    void aShortAnswerDoesNotPayForReadingALongPromptButSeveralDo() {
+    void aShortAnswerDoesNotPayForPrefillingALongPromptButSeveralDo() {
         var policy = new DraftPolicy();
         int[] prompt = IntStream.range(0, 1000).toArray();
         int[] reply = IntStream.range(1000, 1008).toArray();

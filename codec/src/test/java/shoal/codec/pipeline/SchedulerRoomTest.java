@@ -101,7 +101,7 @@ class SchedulerRoomTest {
     }
 
     @Test
-    void aPausedPromptSkipsWhatWasReadElsewhere() {
+    void aPausedPromptSkipsWhatWasPrefilledElsewhere() {
         scheduler.pausingPrompts(_ -> 32);
         stages.traits = new StageTraits(List.of(new StageTraits.Room(100, 2)), 256, false);
         stages.ready(1, 100);

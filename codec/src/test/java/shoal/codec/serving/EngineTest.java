@@ -106,7 +106,7 @@ class EngineTest extends PlainSurroundings {
     }
 
     @Test
-    void aResumedAnswerIsReadBeforeAPromptThatCameFirst() {
+    void aResumedAnswerIsPrefilledBeforeAPromptThatCameFirst() {
         place(1);
         submit(1, 250);
         var had = new Progress(List.of(new ChosenToken(5, 0, List.of(), SamplingState.START)), Provenance.NONE, 1);

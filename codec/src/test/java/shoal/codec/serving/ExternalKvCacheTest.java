@@ -51,7 +51,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
     }
 
     @Test
-    void aLongPromptIsKeptAsItIsReadAndComesFromTheDisksAfterAMove() {
+    void aLongPromptIsKeptAsItIsPrefilledAndComesFromTheDisksAfterAMove() {
         place(0, 1);
         feed(new EngineInput.Spares(Arrays.asList(contact(id(2)), null)));
         tokenMicros = 10_000;

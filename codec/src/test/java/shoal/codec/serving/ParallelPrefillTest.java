@@ -66,7 +66,7 @@ class ParallelPrefillTest extends ScriptedNodes {
         return Brief.lines(replies);
     }
 
-    private void readTogether(int tokens) {
+    private void prefillTogether(int tokens) {
         begin(tokens);
         join();
         workUntil("together");
@@ -77,7 +77,7 @@ class ParallelPrefillTest extends ScriptedNodes {
     }
 
     @Test
-    void sectionsGetThePagesSoFarReadOnAndLeaveTheLastPageToTheStages() {
+    void sectionsGetThePagesSoFarPrefillOnAndLeaveTheLastPageToTheStages() {
         assertEquals("join epoch 1: 0-3@b, 4-7@a; read 32-64", begin(400));
         assertFalse(engine.hasRunOn(id(1)));
         assertEquals("seed 0-16", join());
@@ -123,7 +123,7 @@ collect 2896-2976 [1488, 2624, 2896, 2976]""",
 
     @Test
     void theNextTurnSeedsOnlyWhatTheSpareLacks() {
-        readTogether(400);
+        prefillTogether(400);
         workUntil("Finished");
         submit(11, 1000, 1);
         restored(0);
@@ -134,9 +134,9 @@ a prompt is read together from token 432, in epoch 1: 0-3@b, 4-7@a; read 432-496
     }
 
     @Test
-    void theStagesReadAloneWhereTheyLackRoomForTheirOwnSection() {
+    void theStagesPrefillAloneWhereTheyLackRoomForTheirOwnSection() {
         pages = 80;
-        readTogether(1000);
+        prefillTogether(1000);
         workUntil("Finished");
         assertEquals(2 * (80 * 16 - 1000), answered.to());
     }
@@ -159,7 +159,7 @@ read 128-192""", workUntil("read 128"));
     @ParameterizedTest
     @ValueSource(strings = {"unreachable", "unsent", "failed", "copy", "gone", "disconnected"})
     void afterAFailureTheStagesReadAloneForAMinute(String kind) {
-        readTogether(20_000);
+        prefillTogether(20_000);
         back();
         underWay.clear();
         String reply = switch (kind) {
@@ -180,7 +180,7 @@ read 128-192""", workUntil("read 128"));
 
     @Test
     void lateSectionsAreLeftBehindAndThenGivenUp() {
-        readTogether(20_000);
+        prefillTogether(20_000);
         underWay.clear();
         assertEquals(1 + 3 * 2 * 32 * 0.004, secondsLeft(), 0.01);
         assertEquals("read 64-128", after(2));
@@ -209,7 +209,7 @@ read 128-192""", workUntil("read 128"));
     @ParameterizedTest
     @MethodSource("ends")
     void sectionsEndWithTheStagesPages(EngineInput end) {
-        readTogether(1000);
+        prefillTogether(1000);
         assertTrue(feed(end).contains("close b"));
     }
 }

@@ -76,7 +76,7 @@ public final class PrefillReader implements AutoCloseable {
     private record Outlet(CacheFormat type, Consumer<PrefillMessage.Block> blocks) {}
 
     /**
-     * @param blocks may block, or throw to end the prefilling; a block's bytes are valid during the call
+     * @param blocks may block, or throw to end the prefill; a block's bytes are valid during the call
      * @throws IllegalArgumentException if the model's heads do not fit that type
      */
     public void read(int[] tokens, CacheType type, Consumer<PrefillMessage.Block> blocks) {

@@ -89,7 +89,7 @@ class ParallelPrefillSimTest {
     }
 
     @Test
-    void aQuestionOvertakesThePromptAndTheNextTurnIsReadTogetherToo() {
+    void aQuestionOvertakesThePromptAndTheNextTurnIsPrefilledTogetherToo() {
         SimClients clients = swarm(List.of(DESK, DESK));
         SimClients.Answer first = clients.ask(text(1, 15_000), 3);
         clients.cluster.simulation.runFor(Duration.ofSeconds(40));

@@ -72,19 +72,19 @@ final class AgentStoryTest {
     @Test
     @Tag("deep")
     @Tag("agent")
-    void twoMachinesReadAPromptOnceAndGiveTheBitsOfOne() throws Exception {
-        readTogether("qwen2-0.5b", 2096);
+    void twoMachinesPrefillAPromptOnceAndGiveTheBitsOfOne() throws Exception {
+        prefillTogether("qwen2-0.5b", 2096);
     }
 
     @Test
     @Tag("deep")
     @Tag("agent")
     void aRecurrentStateTravelsWithThePages() throws Exception {
-        readTogether("qwen35-0.8b", 2080);
+        prefillTogether("qwen35-0.8b", 2080);
     }
 
     /** @param kept of the second prompt: up to its last whole page, or its last snapshot */
-    private void readTogether(String like, int kept) throws Exception {
+    private void prefillTogether(String like, int kept) throws Exception {
         var desk = testbed.on("desk");
         String model = model(desk, like);
         var alone = testbed.on("alone").up(model).awaitLine("ready on ");
@@ -114,7 +114,7 @@ final class AgentStoryTest {
         assertEquals(expected.get(2), next.path("choices"));
     }
 
-    /** One machine holds 5,100 tokens beside the weights. The model is narrow, so that one thread reads 6,000 in seconds. */
+    /** One machine holds 5,100 tokens beside the weights. The model is narrow, so that one thread prefills 6,000 in seconds. */
     @Test
     @Tag("deep")
     @Tag("agent")
@@ -143,7 +143,7 @@ final class AgentStoryTest {
     @Test
     @Tag("deep")
     @Tag("agent")
-    void aGroupAnswersWhatSectionsHaveRead() throws Exception {
+    void aGroupAnswersWhatSectionsHavePrefilled() throws Exception {
         var desk = testbed.on("desk");
         String model = model(desk, "qwen2-0.5b");
         JsonNode expected = answer(testbed.on("alone").up(model).awaitLine("ready on "), 1500)

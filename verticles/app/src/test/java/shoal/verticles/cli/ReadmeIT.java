@@ -69,7 +69,7 @@ final class ReadmeIT {
     }
 
     @Test
-    void aLongPromptIsReadInChunksAndOnceAndItsRepeatsAreDrafted() throws Exception {
+    void aLongPromptIsPrefilledInChunksAndOnceAndItsRepeatsAreDrafted() throws Exception {
         String prompt = "The red fox runs over the hill. ".repeat(40) + "The";
         try (Streams api = smol(1)) {
             long batches = api.counter("shoal_stage_batches_total");

@@ -34,7 +34,7 @@ class LongConversationTest {
     private URI completions;
 
     @Test
-    void aLongPromptIsReadOnceAndItsCachedTokensAreTold(@TempDir Path directory) throws Exception {
+    void aLongPromptIsPrefilledOnceAndItsCachedTokensAreTold(@TempDir Path directory) throws Exception {
         Path file = directory.resolve("long.gguf");
         RandomModel.write(MODEL, FileType.Q8_0, false, 1, file, _ -> {});
         Path seeds = Files.createDirectory(directory.resolve("seeds"));

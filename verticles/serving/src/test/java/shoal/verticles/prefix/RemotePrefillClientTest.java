@@ -159,7 +159,7 @@ class RemotePrefillClientTest {
     }
 
     @Test
-    void afterARefusalAResetOrAWrongBlockThePromptIsReadHere() {
+    void afterARefusalAResetOrAWrongBlockThePromptIsPrefilledHere() {
         for (Consumer<FrameStream> fault : List.<Consumer<FrameStream>>of(
                 stream -> stream.refuse(ErrorCode.BUSY, "it reads another prompt"),
                 FrameStream::reset,

@@ -128,7 +128,7 @@ class TravellingPagesTest {
     }
 
     @Test
-    void sectionsReadTheMiddleOfAPrompt() {
+    void sectionsPrefillTheMiddleOfAPrompt() {
         try (Stage first = open(new LayerRange(0, 0));
                 Stage rest = open(new LayerRange(1, whole.range().last()))) {
             SequenceMemory answering = whole.openSequence();
