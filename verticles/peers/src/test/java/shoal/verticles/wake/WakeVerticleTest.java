@@ -86,7 +86,7 @@ class WakeVerticleTest {
                 CommandBus.LocalFailure.class,
                 () -> bus.ask(BusAddresses.NEED_NODES, new LifecycleMessage.NeedNodes(_ -> {}))
                         .await());
-        bus.tell(BusAddresses.MEMBERS_REMOVED, new LifecycleMessage.MembersRemoved(List.of(node.nodeId())));
+        bus.tell(BusAddresses.MEMBERS_DISCONNECTED, new LifecycleMessage.MembersRemoved(List.of(node.nodeId())));
         assertFalse(bus.ask(BusAddresses.NEED_NODES, new LifecycleMessage.NeedNodes(_ -> {}))
                 .await());
     }
