@@ -7,7 +7,7 @@ import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 
 /** Reads a {@link JsonToolCallSyntax} as a whole, since its name may come last. */
-final class JsonToolCallReader implements ToolCallReader {
+final class JsonToolCallReader implements CallReader {
     private static final String QUOTE = "[\"']";
 
     private final ToolSignatures tools;

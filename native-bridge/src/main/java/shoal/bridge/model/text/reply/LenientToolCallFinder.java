@@ -34,10 +34,10 @@ final class LenientToolCallFinder {
     private final Pattern callTag;
     private final Pattern announcement;
     private final Pattern closing;
-    private final ToolCallReader objects;
-    private final ToolCallReader pythonList;
-    private @Nullable List<ToolCallReader> withTag;
-    private @Nullable List<ToolCallReader> afterTag;
+    private final CallReader objects;
+    private final CallReader pythonList;
+    private @Nullable List<CallReader> withTag;
+    private @Nullable List<CallReader> afterTag;
     private int wrapping;
     private boolean tagged;
     private boolean fenced;
@@ -78,7 +78,7 @@ final class LenientToolCallFinder {
         return Stream.concat(form.withNameInTag(), KnownReplySyntaxes.FUNCTION_TAGS.stream());
     }
 
-    private ToolCallReader reader(ToolCallSyntax other) {
+    private CallReader reader(ToolCallSyntax other) {
         return new ToolCallParser(other, false, tools, in, out);
     }
 
@@ -99,7 +99,7 @@ final class LenientToolCallFinder {
     }
 
     /** The reader that has taken the opening of a call, if one comes next. */
-    @Nullable ToolCallReader begins() {
+    @Nullable CallReader begins() {
         if (objects.begins()) {
             return objects;
         }
@@ -117,7 +117,7 @@ final class LenientToolCallFinder {
                     .map(this::reader)
                     .forEach(afterTag::add);
         }
-        for (ToolCallReader reader : tagged ? afterTag : withTag) {
+        for (CallReader reader : tagged ? afterTag : withTag) {
             if (reader.begins()) {
                 return reader;
             }

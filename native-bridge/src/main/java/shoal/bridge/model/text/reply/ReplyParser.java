@@ -60,7 +60,7 @@ final class ReplyParser {
     private State state;
     private boolean inChannels;
     private HarmonyHeaderParser header = new HarmonyHeaderParser();
-    private ToolCallReader reader;
+    private CallReader reader;
     private boolean lastWasValid;
     private boolean answered;
 
@@ -259,7 +259,7 @@ final class ReplyParser {
         return !tools.isEmpty() && in.position() >= quietUntil;
     }
 
-    private State reading(ToolCallReader begun) {
+    private State reading(CallReader begun) {
         reader = begun;
         return State.CALL;
     }
@@ -272,7 +272,7 @@ final class ReplyParser {
         if (ownInText.begins()) {
             return reading(ownInText);
         }
-        ToolCallReader begun = loose == null ? null : loose.begins();
+        CallReader begun = loose == null ? null : loose.begins();
         if (begun != null) {
             bareOnTrial |= trial == Trial.WHOLE_ANSWER
                     && !calledOnTrial
@@ -283,11 +283,11 @@ final class ReplyParser {
     }
 
     private State call() {
-        ToolCallReader.Result result = reader.read();
-        if (result == ToolCallReader.Result.PENDING) {
+        CallReader.Result result = reader.read();
+        if (result == CallReader.Result.PENDING) {
             return state;
         }
-        boolean valid = result == ToolCallReader.Result.VALID;
+        boolean valid = result == CallReader.Result.VALID;
         if (trial != Trial.NONE) {
             // Arguments that never closed may have swallowed the end of the thought.
             boolean swallowed = beforeTrial == State.THOUGHT && in.hasPassed(syntax.thoughtClose, quietUntil - 1);

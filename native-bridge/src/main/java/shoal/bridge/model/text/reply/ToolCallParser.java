@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * call of any other stays text. The brace that makes the arguments valid comes last, when the call's end has shown that they
  * are all and nothing but what the model meant. So a client of a stream never holds a whole call that is wrong.
  */
-final class ToolCallParser implements ToolCallReader {
+final class ToolCallParser implements CallReader {
     private final ToolCallSyntax form;
     private final ToolSignatures tools;
     private final LookaheadBuffer in;

@@ -1,7 +1,7 @@
 package shoal.bridge.model.text.reply;
 
 /** Reads calls of one form from a reply's {@link LookaheadBuffer}, one at a time, and reports them as events. */
-interface ToolCallReader {
+interface CallReader {
     enum Result {
         /** More text is needed. */
         PENDING,
