@@ -272,7 +272,7 @@ public final class ClusteredEventBus {
         @Override
         public NodeExtension createNodeExtension(Node node) {
             return new DefaultNodeExtension(node) {
-                /** As Hazelcast's own but for the loader. That of the configuration would become its threads' too. */
+                /** As Hazelcast's own but for the schemas and the loader. The configuration's loader would become its threads' too. */
                 @Override
                 public InternalSerializationService createSerializationService() {
                     return new DefaultSerializationServiceBuilder()
@@ -281,7 +281,7 @@ public final class ClusteredEventBus {
                             .setManagedContext(new HazelcastManagedContext(node.hazelcastInstance, null))
                             .setPartitioningStrategy(new DefaultPartitioningStrategy())
                             .setHazelcastInstance(node.hazelcastInstance)
-                            .setSchemaService(node.getSchemaService())
+                            .setSchemaService(new CompactRefusal())
                             .setNotActiveExceptionSupplier(HazelcastInstanceNotActiveException::new)
                             .setVersionedSerializationEnabled(true)
                             .setClusterVersionAware(new CodebaseClusterVersionAware())

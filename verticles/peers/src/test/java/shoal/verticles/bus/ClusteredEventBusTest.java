@@ -2,18 +2,19 @@ package shoal.verticles.bus;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.hazelcast.client.HazelcastClient;
 import com.hazelcast.client.config.ClientConfig;
 import com.hazelcast.internal.serialization.Data;
+import com.hazelcast.internal.serialization.InternalSerializationService;
 import com.hazelcast.internal.serialization.SerializationService;
+import com.hazelcast.internal.serialization.impl.DefaultSerializationServiceBuilder;
+import com.hazelcast.internal.serialization.impl.compact.Schema;
+import com.hazelcast.internal.serialization.impl.compact.SchemaService;
 import com.hazelcast.nio.ObjectDataInput;
 import com.hazelcast.nio.ObjectDataOutput;
 import com.hazelcast.nio.serialization.DataSerializable;
-import com.hazelcast.nio.serialization.genericrecord.GenericRecord;
-import com.hazelcast.nio.serialization.genericrecord.GenericRecordBuilder;
 import com.hazelcast.spi.exception.TargetNotMemberException;
 import com.hazelcast.spi.impl.SerializationServiceSupport;
 import io.vertx.core.VertxOptions;
@@ -26,7 +27,10 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -104,25 +108,64 @@ class ClusteredEventBusTest {
     void onlyListedClassesAreDeserialised() throws IOException {
         ClusteredEventBus cluster = found();
         try {
-            var manager = (HazelcastClusterManager) ((VertxInternal) cluster.vertx()).clusterManager();
-            SerializationService bytes =
-                    ((SerializationServiceSupport) manager.getHazelcastInstance()).getSerializationService();
+            SerializationService bytes = serialisation(cluster);
             for (Object unlisted : List.of(new Serialised(), new Streamed(), Thread.State.NEW)) {
-                Data data = bytes.toData(unlisted);
-                Throwable failure =
-                        assertThrows(RuntimeException.class, () -> bytes.toObject(data), unlisted::toString);
-                while (!(failure instanceof SecurityException)) {
-                    failure = Objects.requireNonNull(failure.getCause(), failure::toString);
-                }
+                assertRefused(bytes, bytes.toData(unlisted));
             }
-            var compact =
-                    GenericRecordBuilder.compact(Compacted.class.getName()).setInt32("number", 1);
-            assertInstanceOf(GenericRecord.class, bytes.toObject(bytes.toData(compact.build())));
             var retry = new TargetNotMemberException("it has left");
             retry.addSuppressed(new IllegalStateException(new IOException()));
             assertEquals(retry.toString(), bytes.toObject(bytes.toData(retry)).toString());
         } finally {
             cluster.leave().await();
+        }
+    }
+
+    /** With its schema and without, alone and within a list. */
+    @Test
+    void aCompactRecordIsRefused() throws IOException {
+        InternalSerializationService sender = new DefaultSerializationServiceBuilder()
+                .setSchemaService(new InMemorySchemas(new HashMap<>()))
+                .build();
+        ClusteredEventBus cluster = found();
+        try {
+            var harmless = new Compacted(1);
+            for (Object sent : List.of(harmless, new ArrayList<>(List.of(harmless)))) {
+                for (Data data : List.<Data>of(sender.toData(sent), sender.toDataWithSchema(sent))) {
+                    assertEquals(sent, sender.toObject(data));
+                    assertRefused(serialisation(cluster), data);
+                }
+            }
+        } finally {
+            cluster.leave().await();
+        }
+    }
+
+    private static SerializationService serialisation(ClusteredEventBus cluster) {
+        var manager = (HazelcastClusterManager) ((VertxInternal) cluster.vertx()).clusterManager();
+        return ((SerializationServiceSupport) manager.getHazelcastInstance()).getSerializationService();
+    }
+
+    private static void assertRefused(SerializationService receiver, Data data) {
+        Throwable failure = assertThrows(RuntimeException.class, () -> receiver.toObject(data), data::toString);
+        while (!(failure instanceof SecurityException)) {
+            failure = Objects.requireNonNull(failure.getCause(), failure::toString);
+        }
+    }
+
+    private record InMemorySchemas(Map<Long, Schema> byId) implements SchemaService {
+        @Override
+        public Schema get(long schemaId) {
+            return byId.get(schemaId);
+        }
+
+        @Override
+        public void put(Schema schema) {
+            putLocal(schema);
+        }
+
+        @Override
+        public void putLocal(Schema schema) {
+            byId.put(schema.getSchemaId(), schema);
         }
     }
 
