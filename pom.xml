@@ -52,10 +52,10 @@
     <project.build.outputTimestamp>2026-11-01T00:00:00Z</project.build.outputTimestamp>
 
     <!-- Libraries: why each is here stands in docs/DEPENDENCIES.md. -->
-    <archunit.version>1.5.0</archunit.version>
-    <bouncycastle.version>1.86</bouncycastle.version>
+    <archunit.version>1.5.1</archunit.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
     <hazelcast.version>5.6.0</hazelcast.version>
-    <jackson.version>3.1.5</jackson.version>
+    <jackson.version>3.1.8</jackson.version>
     <jackson2.version>2.21.8</jackson2.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jmdns.version>3.6.5</jmdns.version>
@@ -64,10 +64,10 @@
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
     <langchain4j.version>1.24.0</langchain4j.version>
-    <micrometer.version>1.17.2</micrometer.version>
-    <logback.version>1.6.6</logback.version>
+    <micrometer.version>1.18.0</micrometer.version>
+    <logback.version>1.6.8</logback.version>
     <marked.version>18.1.3</marked.version>
-    <dompurify.version>3.3.3</dompurify.version>
+    <dompurify.version>3.4.15</dompurify.version>
     <katex.version>0.18.11</katex.version>
     <highlightjs.version>11.11.1</highlightjs.version>
     <wllama.version>3.13.0</wllama.version>
@@ -80,7 +80,7 @@
     <jsoup.version>1.24.1</jsoup.version>
     <mime4j.version>0.8.16</mime4j.version>
     <picocli.version>4.7.7</picocli.version>
-    <jline.version>4.5.0</jline.version>
+    <jline.version>4.6.0</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
     <slf4j.version>2.0.20</slf4j.version>
     <spring-ai.version>2.1.1</spring-ai.version>
@@ -94,21 +94,21 @@
     <pitest.version>1.30.2</pitest.version>
     <pitest-junit5.version>1.2.3</pitest-junit5.version>
     <japicmp.version>0.27.0</japicmp.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
-    <maven-antrun-plugin.version>3.1.0</maven-antrun-plugin.version>
+    <maven-antrun-plugin.version>3.2.0</maven-antrun-plugin.version>
     <maven-clean-plugin.version>3.5.0</maven-clean-plugin.version>
-    <maven-compiler-plugin.version>3.14.1</maven-compiler-plugin.version>
+    <maven-compiler-plugin.version>3.16.0</maven-compiler-plugin.version>
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
-    <maven-enforcer-plugin.version>3.6.2</maven-enforcer-plugin.version>
+    <maven-enforcer-plugin.version>3.7.0</maven-enforcer-plugin.version>
     <maven-gpg-plugin.version>3.2.8</maven-gpg-plugin.version>
     <maven-install-plugin.version>3.2.0</maven-install-plugin.version>
-    <maven-jar-plugin.version>3.4.2</maven-jar-plugin.version>
+    <maven-jar-plugin.version>3.5.1</maven-jar-plugin.version>
     <maven-javadoc-plugin.version>3.12.0</maven-javadoc-plugin.version>
-    <maven-resources-plugin.version>3.3.1</maven-resources-plugin.version>
+    <maven-resources-plugin.version>3.5.0</maven-resources-plugin.version>
     <maven-shade-plugin.version>3.6.2</maven-shade-plugin.version>
     <maven-source-plugin.version>3.4.0</maven-source-plugin.version>
-    <maven-surefire-plugin.version>3.5.4</maven-surefire-plugin.version>
+    <maven-surefire-plugin.version>3.6.1</maven-surefire-plugin.version>
     <spotless.version>3.11.0</spotless.version>
 
     <!-- What the JVM needs beyond its defaults; Main asks for the same flags when it starts itself again. -->

@@ -68,7 +68,7 @@
         <targetPath>page/lib/marked</targetPath>
       </resource>
       <resource>
-        <directory>${project.build.directory}/webjars/META-INF/resources/webjars/dompurify/${dompurify.version}</directory>
+        <directory>${project.build.directory}/webjars/META-INF/resources/_static/dompurify/${dompurify.version}</directory>
         <targetPath>page/lib/dompurify</targetPath>
       </resource>
       <resource>
@@ -99,7 +99,7 @@
                   <version>${marked.version}</version>
                 </artifactItem>
                 <artifactItem>
-                  <groupId>org.webjars.npm</groupId>
+                  <groupId>org.mvnpm</groupId>
                   <artifactId>dompurify</artifactId>
                   <version>${dompurify.version}</version>
                 </artifactItem>
@@ -114,7 +114,7 @@
                   <version>${highlightjs.version}</version>
                 </artifactItem>
               </artifactItems>
-              <includes>**/webjars/*/*/LICENSE,**/marked.umd.js,**/purify.min.js,**/katex.min.*,**/dist/fonts/*.woff2,**/highlight.min.js</includes>
+              <includes>META-INF/resources/*/*/*/LICENSE,**/marked.umd.js,**/purify.min.js,**/katex.min.*,**/dist/fonts/*.woff2,**/highlight.min.js</includes>
               <outputDirectory>${project.build.directory}/webjars</outputDirectory>
             </configuration>
           </execution>
