@@ -17,6 +17,8 @@ const EARLIER = JSON.parse(readFileSync(new URL("earlier-storage.json", import.m
 const FOURTH = JSON.parse(readFileSync(new URL("storage-4e0f3369.json", import.meta.url), "utf8"));
 /** The same of commit 3a6ba4f2, after a retry and an edit. A second conversation, begun after the export, awaits its answer. */
 const FIFTH = JSON.parse(readFileSync(new URL("storage-3a6ba4f2.json", import.meta.url), "utf8"));
+/** The same of commit 16c101d50: a question with a PDF, and two versions of its answer, which name their model. */
+const SIXTH = JSON.parse(readFileSync(new URL("storage-16c101d50.json", import.meta.url), "utf8"));
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 
 /** @type {Machine} */
@@ -376,7 +378,23 @@ test("an earlier version's conversations are moved without loss, through a crash
   await answer().getByText("One two").waitFor();
 });
 
-test("the versions, the pending answer and the export of the last release open whole", async () => {
+test("the conversation and the export of the last release open whole", async () => {
+  await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...SIXTH.storage }] });
+  await open();
+  await press("Menu");
+  await listed(page);
+  const [download] = await Promise.all([page.waitForEvent("download"), press("Export all")]);
+  assert.deepEqual(JSON.parse(readFileSync(await download.path(), "utf8")).conversations, SIXTH.exported.conversations);
+  assert.match(String(await importFile(JSON.stringify(SIXTH.exported))), /^Imported 0 conversations. 1 /);
+
+  await page.locator("#conversations [aria-current]", { hasText: "Zoë 🐟" }).click();
+  await page.locator(".user").getByText("fox.pdf").waitFor();
+  await answer().getByText("a sleepy boy named Emil").waitFor();
+  await press("Earlier version");
+  await answer().getByText("a boy named Oscar").waitFor();
+});
+
+test("the versions, the pending answer and the export of 0.5 open whole", async () => {
   await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...FIFTH.storage }] });
   await open();
   const pending = await desk.question();

@@ -73,7 +73,8 @@ final class EarlierMachinesIT {
 
     /** Ben was removed, and Ann's long prompt lies in a kept prefix. Kept answers are only in memory. */
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("fifth-release")
     void theFifthKeepsItsRecordsAndPrefixes() throws Exception {
         String ann = "shoal-em5ance8325cbvryj654r4e792zg8fdq";
         String ben = "shoal-3w68tm08gdjwaz9yhmgezd47p1j96xey";
@@ -84,10 +85,46 @@ final class EarlierMachinesIT {
                 "invalid_api_key", ask(PULLED, "Once", 1, ben).at("/error/code").asString());
         JsonNode reply = ask(PULLED, "Once upon a time number 0. ".repeat(15) + "Once", 8, ann);
         assertEquals("nt\ufffdnfnt\ufffd\ufffdiynt", text(reply));
-        assertEquals(288, reply.at("/usage/prompt_tokens_details/cached_tokens").asInt());
+        assertEquals(288, cachedTokens(reply));
         assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", text(ask("keeper", "Once upon a time number 0", 8, ann)));
         String members = command("members");
         assertTrue(members.matches("(?s).*laptop +f1ea0d40 +standby, admin.* 0\\.5\\.0.*"), members);
+    }
+
+    /**
+     * Cleo was removed. Ann and Ben each have a conversation in an {@code int8} cache. Ben had cleared his caches before, so his file
+     * counts only with the record of that clearing.
+     */
+    @Test
+    @Tag("promise")
+    void theSixthKeepsItsCachesWithTheirOwnersAndClearings() throws Exception {
+        String ann = "shoal-cfwd11spxbhfx3hb3y9kkagpn94r8t7z";
+        String ben = "shoal-bzd056k7gbt9tgdjdxxva8j8z9rm38yd";
+        String cleo = "shoal-0zq1q5n7625cmn1rgw3fr78pmemfvbrg";
+        String annsPrompt = "Once upon a time number 0. ".repeat(15) + "Once";
+        String bensPrompt = annsPrompt.replace('0', '3');
+        startOn(EarlierVersion.SIXTH);
+        assertEquals(
+                "invalid_api_key",
+                ask(PULLED, "Once", 1, cleo).at("/error/code").asString());
+        JsonNode bens = ask(PULLED, bensPrompt, 8, ben);
+        assertEquals("ntvntvnf\ufffd\ufffd!", text(bens));
+        assertEquals(288, cachedTokens(bens));
+
+        assertEquals(
+                1, post("/v1/shoal/me/clear-cache", "{}", ben).path("cleared").asInt());
+        JsonNode anns = ask(PULLED, annsPrompt, 8, ann);
+        assertEquals("nt\ufffdnfnt\ufffdnfnt\ufffd", text(anns));
+        assertEquals(288, cachedTokens(anns));
+        try (Stream<Path> kept = Files.list(store.resolve("node/kept"))) {
+            assertEquals(1, kept.count(), "a clearing deletes that person's file alone");
+        }
+        String members = command("members");
+        assertTrue(members.matches("(?s).*laptop +affe558d +standby, admin.* 0\\.6\\.0.*"), members);
+    }
+
+    private static int cachedTokens(JsonNode reply) {
+        return reply.at("/usage/prompt_tokens_details/cached_tokens").asInt();
     }
 
     private void startOn(EarlierVersion version) throws IOException {
@@ -122,10 +159,14 @@ final class EarlierMachinesIT {
                 .put("prompt", prompt)
                 .put("max_tokens", tokens)
                 .put("temperature", 0);
-        HttpRequest request = HttpRequest.newBuilder(api.resolve("/v1/completions"))
+        return post("/v1/completions", body.toString(), key);
+    }
+
+    private JsonNode post(String path, String body, String key) throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(api.resolve(path))
                 .timeout(Duration.ofMinutes(2))
                 .headers("Content-Type", "application/json", "Authorization", "Bearer " + key)
-                .POST(HttpRequest.BodyPublishers.ofString(body.toString()))
+                .POST(HttpRequest.BodyPublishers.ofString(body))
                 .build();
         try (var http =
                 HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build()) {

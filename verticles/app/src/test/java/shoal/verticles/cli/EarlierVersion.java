@@ -15,7 +15,8 @@ enum EarlierVersion {
     SECOND("4afac4a9"),
     THIRD("6bb8d284"),
     FOURTH("4e0f3369"),
-    FIFTH("3a6ba4f2");
+    FIFTH("3a6ba4f2"),
+    SIXTH("16c101d50");
 
     final String commit;
 

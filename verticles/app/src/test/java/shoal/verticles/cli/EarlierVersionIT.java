@@ -2,7 +2,6 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
@@ -129,14 +128,32 @@ final class EarlierVersionIT {
     }
 
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("fifth-release")
     void aSwarmOfTheFifthIsUpgraded() throws Exception {
         upgradeOneMachineAtATime(EarlierVersion.FIFTH);
     }
 
     @Test
     @Tag("promise")
+    void aSwarmOfTheSixthIsUpgraded() throws Exception {
+        upgradeOneMachineAtATime(EarlierVersion.SIXTH);
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("fifth-release")
     void aMachineOfTheFifthAnswersAsAReplica() throws Exception {
+        answerAsAReplica(EarlierVersion.FIFTH, false);
+    }
+
+    @Test
+    @Tag("promise")
+    void aMachineOfTheSixthAnswersAsAReplica() throws Exception {
+        answerAsAReplica(EarlierVersion.SIXTH, true);
+    }
+
+    private void answerAsAReplica(EarlierVersion version, boolean hasInt8Cache) throws Exception {
         String prompt = "Once upon a time number 0";
         try (var testbed = Checkout.processes(directory)) {
             Computer desk = testbed.on("desk")
@@ -149,7 +166,7 @@ final class EarlierVersionIT {
                     .awaitLine("ready on ");
             try (var api = new Streams(Computer.api(desk.machine()), 100)) {
                 Run alone = testbed.on("alone")
-                        .launch(EarlierVersion.FIFTH.command(
+                        .launch(version.command(
                                 "generate",
                                 "--model=" + Checkout.MODEL,
                                 "--prompt=" + prompt,
@@ -159,16 +176,22 @@ final class EarlierVersionIT {
                                 "--json"));
                 assertEquals(0, alone.awaitExit(), alone::said);
                 List<Float> itsBits = Streams.logprobs(alone.json());
-                assertNotEquals(itsBits, Streams.logprobs(desk, prompt, 20), "the desk alone has an int8 cache");
+                assertEquals(
+                        hasInt8Cache,
+                        itsBits.equals(Streams.logprobs(desk, prompt, 20)),
+                        "the desk alone has an int8 cache");
                 testbed.on("old")
-                        .launch(EarlierVersion.FIFTH.command(
+                        .launch(version.command(
                                 "join",
                                 desk.invitation(),
                                 "--port=0",
                                 "--listen-addr=127.0.0.1",
                                 "--set=compute.threads=1",
                                 "--set=compute.givesWay=false"));
-                desk.awaitLog("stands by for layers").awaitLog("the KV cache is f16 from now on");
+                desk.awaitLog("stands by for layers");
+                if (!hasInt8Cache) {
+                    desk.awaitLog("the KV cache is f16 from now on");
+                }
                 assertEquals(itsBits, Streams.logprobs(desk, prompt, 20));
                 List<String> expected = api.begin(1).texts();
                 // Each pipeline has a stage 0, and a canary has fewer than a hundred tokens.
