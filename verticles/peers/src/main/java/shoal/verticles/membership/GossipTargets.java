@@ -37,14 +37,29 @@ public final class GossipTargets {
     }
 
     /**
+     * A removal must not wait for one controller, which may be dead without anybody knowing yet. So each administrator and each controller
+     * tells it to all that are connected. Removals are rare, and these machines few.
+     */
+    static Future<List<PeerConnection>> audienceOfRemoval(PeerNetwork peers, LocalSwarmRecords book) {
+        return peers.connected()
+                .compose(all ->
+                        book.isAdministrator() || controlPlane(book, ids(all)).includes(book.machine())
+                                ? Future.succeededFuture(all)
+                                : audience(peers, book));
+    }
+
+    private static Set<NodeId> ids(List<PeerConnection> connections) {
+        return connections.stream().map(PeerConnection::id).collect(Collectors.toSet());
+    }
+
+    /**
      * The first controller tells all that are connected. Any other member tells that one, and the peers that the roster does not list. News
      * that is lost on this way comes with a member's next call on the controllers.
      */
     public static Future<List<PeerConnection>> audience(PeerNetwork peers, LocalSwarmRecords book) {
         return peers.connected().map(all -> {
             Roster roster = book.roster();
-            Set<NodeId> connected = all.stream().map(PeerConnection::id).collect(Collectors.toSet());
-            NodeId first = controlPlane(book, connected).controllers().stream()
+            NodeId first = controlPlane(book, ids(all)).controllers().stream()
                     .findFirst()
                     .orElse(book.machine());
             return roster.members().size() <= ControlPlane.SMALL_SWARM || first.equals(book.machine())

@@ -69,20 +69,27 @@ public final class MembershipVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final LocalSwarmRecords book;
+    private final Duration callInterval;
 
     private final Set<NodeId> calling = new HashSet<>();
     private final Set<NodeId> unanswered = new HashSet<>();
     private List<NodeId> members = List.of();
     private List<Endpoint> toldAddresses = List.of();
     private Right right = Right.GUEST;
+    private Grants told = new Grants(Set.of());
     private final List<Runnable> subscriptions = new ArrayList<>();
     private boolean isUsageDue;
     private RecordExchange exchange;
     private LegacyRecordMessages older;
     private PersonLinks links;
 
-    @SuppressWarnings("NullAway.Init") // they need the verticle's context
     public MembershipVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book) {
+        this(peers, bus, book, CALL_INTERVAL);
+    }
+
+    @SuppressWarnings("NullAway.Init") // they need the verticle's context
+    MembershipVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Duration callInterval) {
+        this.callInterval = callInterval;
         this.peers = peers;
         this.bus = bus;
         this.book = book;
@@ -107,6 +114,7 @@ public final class MembershipVerticle extends VerticleBase {
         peers.connected().onSuccess(all -> all.forEach(this::noteVersion));
         members = memberIds();
         right = book.right();
+        told = Grants.of(book);
         subscriptions.add(book.onChange(() -> context.runOnContext(_ -> changed())));
         book.records().values().stream()
                 .filter(replica -> replica != book.rosters)
@@ -115,13 +123,14 @@ public final class MembershipVerticle extends VerticleBase {
         book.usage().onCount(() -> context.runOnContext(_ -> counted()));
         introduce();
         call();
-        var calls = new BackoffTimer(vertx, CALL_INTERVAL.toMillis(), REST.toMillis(), () -> {
-            boolean missesOne = !unanswered.isEmpty();
-            call();
-            vertx.executeBlocking(
-                    Executors.callable(() -> book.records().values().forEach(ReplicatedRecord::save)), false);
-            return missesOne;
-        });
+        var calls = new BackoffTimer(
+                vertx, callInterval.toMillis(), Math.max(REST.toMillis(), callInterval.toMillis()), () -> {
+                    boolean missesOne = !unanswered.isEmpty();
+                    call();
+                    vertx.executeBlocking(
+                            Executors.callable(() -> book.records().values().forEach(ReplicatedRecord::save)), false);
+                    return missesOne;
+                });
         peers.onPeerLost(_ -> calls.wake());
         callOnMembers();
         return vertx.executeBlocking(Executors.callable(book::inherit), false);
@@ -261,7 +270,11 @@ public final class MembershipVerticle extends VerticleBase {
     }
 
     private Future<?> exchangeWithAll() {
-        return GossipTargets.audience(peers, book)
+        Grants before = told;
+        told = Grants.of(book);
+        return (told.lacksAnyOf(before)
+                        ? GossipTargets.audienceOfRemoval(peers, book)
+                        : GossipTargets.audience(peers, book))
                 .compose(all -> Future.join(all.stream().map(exchange::with).toList()));
     }
 

@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneOffset;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
@@ -29,6 +30,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
@@ -70,8 +73,9 @@ final class MembershipTest {
     private Vertx vertx;
     private CommandBus bus;
     private Machine owner;
+    private Duration callInterval = Duration.ofSeconds(5);
 
-    private record Machine(LocalSwarmRecords book, QuicEndpoint peers) {
+    private record Machine(LocalSwarmRecords book, QuicEndpoint peers, String deployment) {
         void await(Predicate<LocalSwarmRecords> wanted) throws InterruptedException {
             var changes = new Semaphore(0);
             book.onChange(changes::release);
@@ -128,15 +132,26 @@ final class MembershipTest {
         for (StreamKind kind : List.of(StreamKind.DHT, StreamKind.DOOR, StreamKind.STAGE, StreamKind.JOURNAL)) {
             peers.onStream(kind, stream -> stream.onFrame(_ -> stream.refuse(ErrorCode.BUSY, "it got through")));
         }
-        vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
-        return new Machine(book, peers);
+        return new Machine(
+                book,
+                peers,
+                vertx.deployVerticle(new MembershipVerticle(peers, bus, book, callInterval))
+                        .await());
     }
 
     private LocalSwarmRecords admit(String name, Right right) throws IOException {
+        return admit(name, right, false);
+    }
+
+    private LocalSwarmRecords admit(String name, Right right, boolean standsBy) throws IOException {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(LocalSwarmRecords.machineKey(store), null);
         var wish = new Frame.Redeem(
-                new Administrator(owner.book).invite(right, BOUND, 1, true).ticket(), name, 0, false, List.of());
+                new Administrator(owner.book).invite(right, BOUND, 1, true).ticket(),
+                name,
+                standsBy ? 1L << 40 : 0,
+                standsBy,
+                List.of());
         Frame answer = guest.connectAsGuest(owner.peers.bound())
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
@@ -222,6 +237,48 @@ final class MembershipTest {
                 LocalSwarmRecords.open(directory.resolve("cellar"))
                         .orElseThrow()
                         .roster());
+    }
+
+    /** No machine calls on another by itself here, so only gossip can bring the news. The owner, pc0 and pc3 are the controllers. */
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void inALargeSwarmNoRemovalWaitsForAFrozenController(boolean areAllFrozen) throws Exception {
+        callInterval = Duration.ofDays(1);
+        var pcs = new ArrayList<Machine>();
+        for (int number = 0; number < 7; number++) {
+            admit("pc" + number, Right.COMPUTE, true);
+            pcs.add(start("pc" + number));
+        }
+        Machine controller = pcs.get(0);
+        Machine admin = pcs.get(1);
+        Machine member = pcs.get(4);
+        new Administrator(owner.book).appoint("pc1");
+        new Administrator(owner.book).appoint("pc6");
+        var keys = new PeopleKeys(owner.book.people());
+        keys.add("Ann", PeopleKeys.Rights.UNCHANGED, "phone", true);
+        keys.add("Ben", PeopleKeys.Rights.UNCHANGED, "phone", true);
+        keys.add("Ben", PeopleKeys.Rights.UNCHANGED, "tablet", true);
+        for (Machine each : pcs) {
+            each.await(book -> book.people().all().devices().size() == 3
+                    && book.administrators().size() == 3);
+        }
+        for (Machine frozen : areAllFrozen ? List.of(owner, controller, pcs.get(3)) : List.of(owner)) {
+            vertx.undeploy(frozen.deployment).await();
+            frozen.peers.onStream(StreamKind.MEMBERS, stream -> stream.onFrame(_ -> {}));
+        }
+        Machine between = areAllFrozen ? admin : controller;
+        admin.peers.connect(controller.peers.contact()).await();
+        member.peers.connect(between.peers.contact()).await();
+
+        var removals = new PeopleKeys(admin.book.people());
+        removals.remove("Ann", "");
+        member.await(book -> book.people().all().persons().size() == 1);
+        removals.remove("Ben", "tablet");
+        member.await(book -> book.people().all().devices().size() == 1);
+        new Administrator(admin.book).dismiss("pc6");
+        member.await(book -> book.administrators().size() == 2);
+        new Administrator(admin.book).remove("pc5");
+        member.await(book -> book.roster().named("pc5").isEmpty());
     }
 
     @Test
