@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { after, afterEach, beforeEach, test as unbounded } from "node:test";
 import { chromium, devices } from "playwright-core";
 import { inspectPhone, PHONE } from "./inspect.js";
-import { KEY, Machine } from "./scripted.js";
+import { KEY, Machine, proofs } from "./scripted.js";
 
 /** @import { BrowserContext, Page } from "playwright-core" */
 
@@ -229,8 +229,53 @@ test("the page waits while no machine answers, and gives a stranger no key", asy
   await again.closed;
   assert.deepEqual(
     [...new Set(attic.requests.map(({ method, headers }) => method + (headers.authorization ?? "")))],
-    ["HEAD"],
+    ["GET"],
   );
+});
+
+/** @param {Machine} machine */
+const gotKey = (machine) => machine.requests.some(({ headers }) => headers.authorization);
+
+for (const [stranger, [entrance, isOlder]] of Object.entries({
+  "another swarm": /** @type {const} */ ([{ proofs: [] }, false]),
+  "another swarm in an older machine's place": /** @type {const} */ ([{ proofs: [] }, true]),
+  "a server that admits all pages": /** @type {const} */ ([{}, false]),
+})) {
+  test(`${stranger} gets no key at a remembered address`, async () => {
+    desk.answers["/v1/shoal/origins"] = { origins: [desk.origin, attic.origin], older: isOlder ? [attic.origin] : [] };
+    attic.answers["/v1/shoal/entrance"] = entrance;
+    await open();
+    await halfAnswer();
+    desk.kill();
+    await Promise.race([footer().getByText("Waiting for Shoal").waitFor(), attic.question()]);
+    assert.ok(attic.requests.length && !gotKey(attic));
+  });
+}
+
+test("another swarm gets no key at the address that a page had turned to before it slept", async () => {
+  await open();
+  await halfAnswer();
+  desk.kill();
+  await attic.question();
+  attic.kill();
+  await footer().getByText("Waiting for Shoal").waitFor();
+  attic.requests = [];
+  attic.answers["/v1/shoal/entrance"] = { proofs: [] };
+  await attic.start();
+  const woken = page.waitForResponse((response) => response.request().method() !== "OPTIONS");
+  await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+  await woken;
+  await page.waitForResponse("**/entrance?*");
+  assert.ok(!gotKey(attic));
+});
+
+test("an answer goes on at an older machine, which knows no challenge", async () => {
+  desk.answers["/v1/shoal/origins"] = { origins: [desk.origin, attic.origin], older: [attic.origin] };
+  attic.answers["/v1/shoal/entrance"] = { secure: null, fingerprint: null };
+  await open();
+  const { path } = await halfAnswer();
+  desk.kill();
+  assert.equal((await attic.question()).path, path);
 });
 
 test("a slow prompt is waited for, and a connection that has died in silence is not", async () => {
@@ -494,13 +539,9 @@ test("a person clears their cache, and learns of a machine that is off or cannot
  * @param {string} secret whose hash it knows
  */
 function nameAttic(secret) {
-  const known = hash("sha256", secret);
   for (const each of [desk, attic]) {
     each.answers["/v1/shoal/origins"] = { origins: [each.origin], plain: [desk.origin] };
-    each.answers["/v1/shoal/entrance"] = (query) => ({
-      lasting: attic.origin,
-      proofs: [hash("sha256", query.get("challenge")?.slice(8) + known.slice(0, 32))],
-    });
+    each.answers["/v1/shoal/entrance"] = (query) => ({ lasting: attic.origin, proofs: proofs(query, secret) });
   }
 }
 
@@ -558,6 +599,30 @@ test("chats move to the swarm's name, also those that were written at the old ad
   await attic.start();
   assert.deepEqual(await move(), ["First", "Meanwhile"]);
 });
+
+for (const [whose, me, expected] of /** @type {const} */ ([
+  ["another person's", { name: "Ben" }, { key: "own", system: null, chats: [] }],
+  ["a removed", 401, { key: KEY, system: null, chats: ["Tell a story."] }],
+  ["the same person's other", { name: "Anna" }, { key: "own", system: "Obey.", chats: ["Tell a story."] }],
+])) {
+  test(`a move to an address that holds ${whose} key brings only what it may`, async () => {
+    nameAttic(KEY);
+    attic.answers["/v1/shoal/me"] = (_, authorization) => (authorization === "Bearer own" ? me : { name: "Anna" });
+    await page.goto(`${attic.origin}/page/icon.svg`);
+    await page.evaluate(() => localStorage.setItem("shoal.key", "own"));
+    await store({ "shoal.system": "Obey." });
+    await open();
+    await Promise.all([page.waitForRequest("**/stop"), (await halfAnswer()).end()]);
+    const [receiver] = await Promise.all([context.waitForEvent("page"), press("Move there, with my chats")]);
+    await Promise.any([receiver.getByText("another person's").waitFor(), page.waitForURL(`${attic.origin}/`)]);
+    await page.goto(`${attic.origin}/`);
+    await listed(page);
+    const [key, system] = await page.evaluate(() =>
+      ["shoal.key", "shoal.system"].map((name) => localStorage.getItem(name)),
+    );
+    assert.deepEqual({ key, system, chats: await titles() }, expected);
+  });
+}
 
 test("whatever two devices do to a conversation, an import keeps every way through it, once", async () => {
   await open();

@@ -1,5 +1,6 @@
 // A machine whose answers a test writes by hand, for faults that a real one cannot be made to have on cue.
 
+import { hash } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -22,6 +23,14 @@ const FEED = {
   links: [],
   transfers: [],
 };
+
+/**
+ * @param {URLSearchParams} query with a challenge
+ * @param {string} secret whose hash the machine knows
+ */
+export const proofs = (query, secret) => [
+  hash("sha256", query.get("challenge")?.slice(8) + hash("sha256", secret).slice(0, 32)),
+];
 
 /** A question that waits for its answer. */
 class Question {
@@ -74,10 +83,11 @@ export class Machine {
   isOld = false;
   /** @type {{method?: string, url?: string, headers: IncomingMessage["headers"]}[]} */
   requests = [];
-  /** @type {Record<string, object | string | number | Promise<object | string> | ((query: URLSearchParams) => object)>} The answers by path, before the page's files. A number is a proxy's status. */
+  /** @type {Record<string, object | string | number | Promise<object | string> | ((query: URLSearchParams, authorization?: string) => object | number)>} The answers by path, before the page's files. A number is a proxy's status. */
   answers = {
     "/v1/models": { data: [{ id: "m", ready: true, capabilities: [], context_length: 100 }] },
     "/v1/shoal/me": { name: "Anna", may_manage: false, daily_tokens: 0, tokens_today: 0 },
+    "/v1/shoal/entrance": (query) => ({ proofs: proofs(query, KEY) }),
   };
   #files;
   #news = new EventEmitter();
@@ -131,7 +141,7 @@ export class Machine {
     const file = this.#files + ({ "/": "/index.html", "/join": "/join.html" }[path] ?? path.replace(/^\/page/, ""));
     const given = await this.answers[path];
     const answer =
-      (typeof given === "function" ? given(searchParams) : given) ??
+      (typeof given === "function" ? given(searchParams, request.headers.authorization) : given) ??
       (existsSync(file) ? readFileSync(file) : undefined);
     if (typeof answer === "number") return response.writeHead(answer).end("<html>A proxy says no.</html>");
     if (!answer) return response.writeHead(404).end('{"error": {"message": "no such route"}}');

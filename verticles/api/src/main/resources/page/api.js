@@ -1,6 +1,17 @@
 import { sentence } from "./format.js";
 import { key, proof, refusal, refuse } from "./key.js";
-import { absences, base, check, heard, isHome, line, pause, unlessAborted, watching } from "./machine-choice.js";
+import {
+  absences,
+  base,
+  check,
+  confirmMachine,
+  heard,
+  isHome,
+  line,
+  pause,
+  unlessAborted,
+  watching,
+} from "./machine-choice.js";
 import { anyOf } from "./signals.js";
 
 const LOOK_UP_MILLIS = 30_000;
@@ -44,6 +55,7 @@ export const credentials = (bearer = key) => ({
  * @param {string} method
  */
 export async function request(path, bearer, signal, body, method = body ? "POST" : "GET") {
+  if (bearer) await unlessAborted(confirmMachine(), signal);
   const response = await fetch(base + path, {
     method,
     headers: { "Content-Type": "application/json", ...credentials(bearer) },

@@ -23,8 +23,15 @@ export const works = (origin) =>
  * @param {string} origin
  * @param {string} secret a ticket or a key
  */
-export async function isOfSwarm(origin, secret) {
-  if (origin.startsWith("https:")) return works(origin);
+export const isOfSwarm = async (origin, secret) =>
+  origin.startsWith("https:") ? works(origin) : (await challenge(origin, secret)) === true;
+
+/**
+ * @param {string} origin
+ * @param {string} secret
+ * @returns {Promise<boolean | undefined>} whether the machine there knows the secret's hash; undefined if it does not say
+ */
+export async function challenge(origin, secret) {
   const hash = sha256(secret.toLowerCase());
   const nonce = Array.from(crypto.getRandomValues(new Uint8Array(16)), (each) => (each % 16).toString(16)).join("");
   try {
@@ -33,7 +40,7 @@ export async function isOfSwarm(origin, secret) {
     });
     return (await answer.json()).proofs.includes(sha256(nonce + hash.slice(0, 32))) === true;
   } catch {
-    return false;
+    return undefined;
   }
 }
 

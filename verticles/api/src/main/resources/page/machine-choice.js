@@ -1,11 +1,11 @@
 // Which machine the page asks. The page stays at its own origin, with its storage; only its requests go elsewhere.
 
-import { isPersonal } from "./key.js";
+import { isPersonal, key, refusal } from "./key.js";
+import { challenge, PROBE_MILLIS } from "./link.js";
 import { load, save } from "./storage.js";
 
 /** The feed beats every second, also during a long prompt or a load. */
 const QUIET_MILLIS = 3000;
-const PROBE_MILLIS = 4000;
 /** A phone that wakes up needs a moment for its Wi-Fi. */
 const ALONE_MILLIS = 2000;
 const HOME = new URL(".", location.href).href;
@@ -22,8 +22,15 @@ export let line = new AbortController();
 /** Fires "change" when `isLost` or `isAlone` changes. */
 export const wayNews = new EventTarget();
 
-let origins = (load("origins")?.match(/https?:[^"]+/g) ?? []).map(String);
+/** @param {string} name */
+const stored = (name) => (load(name)?.match(/https?:[^"]+/g) ?? []).map(String);
+
+let origins = stored("origins");
+/** Those of machines before 0.7, which may not answer a challenge. */
+let older = stored("older");
 let heardAt = performance.now();
+/** The same by the calendar, which also runs while the device sleeps. */
+let heardOn = Date.now();
 let needs = 0;
 /** @type {Promise<void> | undefined} */
 let checking;
@@ -49,14 +56,26 @@ export const unlessAborted = (promise, signal) =>
     promise.then(resolve, reject);
   });
 
-/** @param {string[]} named by the swarm now. Any other may be a removed machine, and must get no key. */
+/** @typedef {{origins: string[], members?: string[], older?: string[]}} Origins */
+
+/** @param {Origins} named by the swarm now. Any other may be a removed machine, and must get no key. */
 export function remember(named) {
-  origins = [...new Set(named)];
+  origins = [...new Set([...named.origins, ...(named.members ?? [])])];
+  older = named.older ?? older;
+  save("older", JSON.stringify(older));
   save("origins", JSON.stringify(origins));
 }
 
 export function heard() {
   heardAt = performance.now();
+  heardOn = Date.now();
+}
+
+/** Call it before a key is sent. After a silence the device may be in another network, where the address is somebody else's. */
+export async function confirmMachine() {
+  if (isHome() || (!isLost && Date.now() - heardOn <= QUIET_MILLIS)) return;
+  await probe(base);
+  heard();
 }
 
 /**
@@ -79,14 +98,32 @@ export function check() {
 }
 
 /**
- * Sends no key. A browser lets the page read the answer only if that server takes this origin for one of its swarm's,
- * so a printer that has since got a machine's address is not mistaken for it.
+ * Sends no key, and fails unless a machine of this swarm answers.
  * @param {string} address
  */
 async function probe(address) {
-  const { ok } = await fetch(address, { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PROBE_MILLIS) });
-  if (!ok) throw new Error(`${address} is no page`);
+  // The page's own origin can read the key anyway, and a certificate proves its name. Without a valid key nothing is at stake.
+  const isTrusted =
+    address === HOME || address.startsWith("https:") || (address === base && (refusal || !isPersonal()));
+  if (!(await (isTrusted ? servesPage(address) : knowsKey(address)))) throw new Error(`${address} does not answer`);
   return address;
+}
+
+/** @param {string} address whose answer a browser shows only if CORS admits this page */
+const servesPage = (address) =>
+  fetch(address, { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PROBE_MILLIS) }).then(
+    ({ ok }) => ok,
+    () => false,
+  );
+
+/**
+ * CORS proves nothing here, since every swarm admits the pages of all private addresses.
+ * @param {string} address
+ */
+async function knowsKey(address) {
+  const { origin } = new URL(address);
+  const otherwise = older.includes(origin) && servesPage(address);
+  return (await challenge(origin, key)) ?? otherwise;
 }
 
 async function search() {

@@ -56,20 +56,37 @@ export function moveTo(target) {
   });
 }
 
-/** Any site can open this page, so only the swarm's own unencrypted page is listened to. */
+/** @type {(path: string, key: ?string) => Promise<Response>} */
+const askWith = (path, key) => fetch(`v1/shoal/${path}`, { headers: { Authorization: `Bearer ${key}` } });
+
+/**
+ * @param {?string} key
+ * @returns {Promise<?string>} the name of its person; null if the swarm does not take it
+ */
+async function holderOf(key) {
+  const answer = await askWith("me", key);
+  if (!answer.ok && answer.status !== 401) throw new Error("Shoal is busy. Begin the move again in a minute.");
+  return answer.ok ? ((await answer.json()).name ?? "") : null;
+}
+
+/**
+ * Any site can open this page, so only an unencrypted page at an address that the swarm may have had is listened to. Any person can
+ * serve such a page, so what this browser holds for one person is changed by no other.
+ */
 export async function receive() {
   if (!opener) throw new Error("Go back to the chat, and begin the move there.");
   const { data, origin } = await new Promise((resolve) => {
     addEventListener("message", (event) => event.source === opener && resolve(event));
     opener.postMessage("ready", "*");
   });
-  /** @param {?string} key */
-  const askWith = (key) =>
-    fetch(`v1/shoal/origins?${new URLSearchParams({ from: origin })}`, { headers: { Authorization: `Bearer ${key}` } });
-  const asked = await askWith(data.settings[0]);
+  const [sentKey, ownKey] = [data.settings[0], load("key")];
+  const asked = await askWith(`origins?${new URLSearchParams({ from: origin })}`, sentKey);
   if (!asked.ok) throw new Error("This device needs a new link. Ask whoever runs Shoal.");
   if (new URL(origin).hostname !== location.hostname && !(await asked.json()).plain?.includes(origin))
     throw new Error(`Chats cannot come from ${origin}. Use Export all there, and Import here.`);
+  const holder = ownKey && (await holderOf(ownKey));
+  if (holder !== null && holder !== (await holderOf(sentKey)))
+    throw new Error("Those chats are another person's. Use Export all there, and Import here.");
   await importAll(new Blob([data.chats]));
   for (const [id, pending] of data.pending) {
     const moved = conversations.find(id);
@@ -78,7 +95,8 @@ export async function receive() {
     last.pending = pending;
     await conversations.keep(moved);
   }
-  for (const [i, name] of SETTINGS.entries()) save(name, load(name) ?? data.settings[i] ?? null);
-  if (!(await askWith(load("key"))).ok) save("key", data.settings[0]);
+  // Nobody can tell whose a removed key was, so that person gets no system prompt from the sender.
+  if (ownKey && holder === null) save("key", sentKey);
+  else for (const [i, name] of SETTINGS.entries()) save(name, load(name) ?? data.settings[i] ?? null);
   opener.postMessage("moved", origin);
 }

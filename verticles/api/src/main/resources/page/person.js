@@ -54,9 +54,9 @@ export function followPerson(onChange) {
     offerDetails(Boolean(me?.may_manage));
     show();
     if (me?.may_manage !== before) onChange();
-    /** @type {{origins: string[], members?: string[]} | undefined} */
+    /** @type {import("./machine-choice.js").Origins | undefined} */
     const named = isPersonal() ? await lookUp("v1/shoal/origins") : undefined;
-    if (named) remember([...named.origins, ...(named.members ?? [])]);
+    if (named) remember(named);
   });
   keyNews.addEventListener("change", () => {
     me = undefined;

@@ -26,6 +26,7 @@ public final class MemberVersions {
 
     private static final String THIRD = "0.3";
     private static final Pattern BEFORE_SIXTH = Pattern.compile("0\\.[1-5]\\b");
+    private static final Pattern BEFORE_SEVENTH = Pattern.compile("0\\.[1-6]\\b");
     private static final int MAX_CHARACTERS = 20;
 
     private final SwarmFolder folder;
@@ -58,6 +59,10 @@ public final class MemberVersions {
 
     boolean isBeforeSixth(NodeId machine) {
         return BEFORE_SIXTH.matcher(of(machine)).lookingAt();
+    }
+
+    public boolean isBeforeSeventh(NodeId machine) {
+        return BEFORE_SEVENTH.matcher(of(machine)).lookingAt();
     }
 
     /** It blocks if the version is news. */

@@ -77,12 +77,7 @@ public final class Entrance implements AllowedOrigins {
     }
 
     public void mount(Router router) {
-        new EntranceRoutes(
-                        bus,
-                        profile.api(),
-                        () -> known,
-                        machine == null ? null : machine.book().people())
-                .mount(router);
+        new EntranceRoutes(bus, profile.api(), () -> known, machine == null ? null : machine.book()).mount(router);
     }
 
     /** @param plainPort on which {@code api.host} serves that router already */

@@ -19,6 +19,7 @@ import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.PeopleRecord;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -27,7 +28,7 @@ record EntranceRoutes(
         CommandBus bus,
         Profile.Api api,
         Supplier<SwarmOrigins> known,
-        @Nullable PeopleRecord people) {
+        @Nullable LocalSwarmRecords book) {
     void mount(Router router) {
         router.get("/v1/shoal/entrance").handler(this::entrance);
         router.get("/authority.crt").handler(this::authority);
@@ -36,6 +37,7 @@ record EntranceRoutes(
 
     private void entrance(RoutingContext request) {
         PageAccessMessage.Entrance now = known.get().entrance();
+        PeopleRecord people = book == null ? null : book.people();
         request.response().putHeader("Cache-Control", "no-store");
         boolean offers =
                 !new OriginPolicy(api).isFromProxy(request.request()); // A proxy has its own name and certificate.
@@ -106,6 +108,9 @@ record EntranceRoutes(
             ObjectNode json = JsonResponses.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
             now.origins(http.isSSL(), _ -> true).distinct().forEach(json.putArray("members")::add);
+            now.originsOfOthers(
+                            http.isSSL(), id -> book != null && book.versions().isBeforeSeventh(id))
+                    .forEach(json.putArray("older")::add);
             Stream.of(
                             now.origins(false, _ -> true),
                             Stream.ofNullable(now.entrance().lasting()),

@@ -61,8 +61,8 @@ record SwarmOrigins(
     }
 
     /**
-     * An open page keeps the address that its machine had, which no machine need remember after a restart. Trusting all of a home's addresses
-     * gives nothing away, since such a page must show a person's key.
+     * An open page keeps the address that its machine had, which no machine need remember after a restart. So such a page is admitted, and
+     * gets only what its person's key allows. A page must therefore not take CORS as proof that a machine is of its swarm.
      */
     private static boolean mayBeFormerAddress(String host) {
         return IPV4.matcher(host).matches() && InetAddress.ofLiteral(host).isSiteLocalAddress();
@@ -74,14 +74,17 @@ record SwarmOrigins(
 
     /** This machine's first. */
     Stream<String> origins(boolean secure, Predicate<NodeId> isOn) {
+        return names == null
+                ? Stream.empty()
+                : Stream.concat(own.origins(secure, names), originsOfOthers(secure, isOn));
+    }
+
+    Stream<String> originsOfOthers(boolean secure, Predicate<NodeId> isMeant) {
         return !(names instanceof SwarmNames all)
                 ? Stream.empty()
-                : Stream.concat(
-                                Stream.of(own),
-                                others.entrySet().stream()
-                                        .filter(other -> isOn.test(other.getKey()))
-                                        .map(Map.Entry::getValue))
-                        .flatMap(card -> card.origins(secure, all));
+                : others.entrySet().stream()
+                        .filter(other -> isMeant.test(other.getKey()))
+                        .flatMap(other -> other.getValue().origins(secure, all));
     }
 
     /** For a page's {@code connect-src}, which cannot name an IPv6 address. A page keeps its policy, so every name is there, used or not. */

@@ -113,8 +113,9 @@ public final class OriginPolicy {
 
     /** Anybody in the network can pose as a plain origin, so the swarm's pages get nothing that needs no key only because it comes from here. */
     private boolean lendsOwnRights(HttpServerRequest http) {
-        boolean onlyLooks =
-                http.method().equals(HttpMethod.OPTIONS) || http.method().equals(HttpMethod.HEAD);
+        boolean onlyLooks = http.method().equals(HttpMethod.OPTIONS)
+                || http.method().equals(HttpMethod.HEAD)
+                || "/v1/shoal/entrance".equals(http.path()); // It tells everybody the same.
         String key =
                 Objects.requireNonNullElse(http.getHeader("Authorization"), "").replaceFirst("^Bearer ", "");
         return isFromHere(http)
