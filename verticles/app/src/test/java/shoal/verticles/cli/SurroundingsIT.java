@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.InvitationCode;
 import shoal.verticles.lab.Namespaces;
+import shoal.verticles.lab.Run;
 import shoal.verticles.lab.TestNamespaces;
 import shoal.verticles.lan.HomeRouter;
 import shoal.verticles.testbed.Computer;
@@ -106,6 +107,48 @@ final class SurroundingsIT {
         assertEquals(
                 List.of(Endpoint.parse("10.88.0.7:51820")),
                 InvitationCode.parse(Computer.code(line)).addresses());
+    }
+
+    @Test
+    @Tag("deep")
+    @Tag("routers")
+    void aMachineThatACommandHasStartedAsksTheRouterFromItsFirstInvitationOn() throws Exception {
+        try (var lab = TestNamespaces.of("home", "router", "world")) {
+            Run router = HomeRouter.between(lab, directory, "11.0.0.1").start("yes", "no");
+            try {
+                // A machine that asks has got its answer before it reports its start.
+                atHome(lab, "pull", Checkout.MODEL.toString());
+                atHome(lab, "restart");
+                assertFalse(forwardsPort(lab) || router.output().contains("51820"), router::output);
+
+                String code = Computer.code(atHome(lab, "invite"));
+                assertEquals(
+                        List.of(Endpoint.parse("11.0.0.1:51820"), Endpoint.parse("192.168.1.10:51820")),
+                        InvitationCode.parse(code).addresses());
+                atHome(lab, "down");
+                assertFalse(forwardsPort(lab));
+
+                atHome(lab, "run", Checkout.MODEL.getFileName().toString(), "Once upon a time");
+                assertTrue(forwardsPort(lab));
+                lab.start("world", Checkout.command("join", code, "--store=" + directory.resolve("world")))
+                        .awaitNext("page and API");
+            } finally {
+                atHome(lab, "down");
+            }
+        }
+    }
+
+    private String atHome(Namespaces lab, String... words) throws Exception {
+        var command = new ArrayList<>(Checkout.command(words));
+        command.add("--store=" + directory.resolve("home"));
+        Run run = lab.start("home", command);
+        run.closeInput(); // run would read a pipe as part of its prompt.
+        return run.awaitSuccess().out();
+    }
+
+    private static boolean forwardsPort(Namespaces lab) throws Exception {
+        return lab.run("router", "nft list chain inet miniupnpd prerouting_miniupnpd")
+                .contains("51820");
     }
 
     @Test

@@ -3,7 +3,7 @@ package shoal.verticles.machine;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.time.Duration;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +23,8 @@ final class AddressWatch implements AutoCloseable {
 
     private final Profile profile;
     private final Listener listener;
-    private final CountDownLatch closed = new CountDownLatch(1);
+    private final Semaphore wakes = new Semaphore(0);
+    private volatile boolean isClosed;
     private String last;
 
     /** Make it before any role tells its address. */
@@ -39,11 +40,16 @@ final class AddressWatch implements AutoCloseable {
         }
     }
 
+    void lookNow() {
+        wakes.release();
+    }
+
     private void watch() {
         try {
-            do {
+            while (!isClosed) {
                 look();
-            } while (!closed.await(INTERVAL.toMillis(), TimeUnit.MILLISECONDS));
+                boolean _ = wakes.tryAcquire(INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+            }
         } catch (InterruptedException interrupted) {
             Thread.currentThread().interrupt();
         }
@@ -65,6 +71,7 @@ final class AddressWatch implements AutoCloseable {
 
     @Override
     public void close() {
-        closed.countDown();
+        isClosed = true;
+        wakes.release();
     }
 }

@@ -64,9 +64,13 @@ final class AdminHandler extends VerticleBase {
     private final SwarmView view;
     private final Departure departure;
     private final Drain drain;
+    private final Runnable beforeInvitation;
     private final CompletionStage<?> started;
 
-    /** @param started completes once the console has said how the start went */
+    /**
+     * @param beforeInvitation may block
+     * @param started completes once the console has said how the start went
+     */
     AdminHandler(
             Machine machine,
             Path store,
@@ -74,8 +78,10 @@ final class AdminHandler extends VerticleBase {
             SwarmView view,
             Departure departure,
             Drain drain,
+            Runnable beforeInvitation,
             CompletionStage<?> started) {
         this.machine = machine;
+        this.beforeInvitation = beforeInvitation;
         this.started = started;
         node = machine.running();
         survey = new CapacitySurvey(node, () -> machine.profile().compute().threadCount(), book);
@@ -206,6 +212,7 @@ final class AdminHandler extends VerticleBase {
     private Reply.Invitation invite(Order.Invite order) throws IOException {
         Right right = order.right();
         boolean mayCoordinate = !Boolean.FALSE.equals(order.mayCoordinate()) && right.includes(Right.COMPUTE);
+        beforeInvitation.run();
         InvitationCode code = new Administrator(book)
                 .invite(
                         right,

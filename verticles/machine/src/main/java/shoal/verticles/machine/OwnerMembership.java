@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -64,13 +65,12 @@ public final class OwnerMembership extends RosterMembership {
         }
     }
 
-    /** @param mapsPort whether to ask the router for a port */
     public OwnerMembership(
-            Environment environment, MachineSettings settings, LocalSwarmRecords book, Seeds seeds, boolean mapsPort)
+            Environment environment, MachineSettings settings, LocalSwarmRecords book, Seeds seeds, PortRequest request)
             throws IOException {
         super(environment, settings, book, settings.ownersPort());
         this.seeds = seeds;
-        reach = new OwnerReach(environment, settings, book, this, mapsPort);
+        reach = new OwnerReach(environment, settings, book, this, request);
         List<Endpoint> inside = settings.addresses(port());
         new Administrator(book).amend(charter -> charter.withAddresses(inside));
     }
@@ -104,6 +104,14 @@ public final class OwnerMembership extends RosterMembership {
     @Override
     AddressWatch.Listener reach() {
         return reach;
+    }
+
+    /** An invitation names the port that the router opens. */
+    @Override
+    void beforeInvitation(AddressWatch watch) {
+        reach.expectInvitation();
+        watch.lookNow();
+        reach.router();
     }
 
     @Override
@@ -179,6 +187,16 @@ public final class OwnerMembership extends RosterMembership {
 
     public boolean listensEverywhere() {
         return settings.profile().quic().isAnyAddress();
+    }
+
+    /** Whether the router is not asked before the first invitation. */
+    public boolean defersRouter() {
+        return reach.defersRouter();
+    }
+
+    /** Completes with the clause of {@link #router}, on any thread, once the router's turn has come. */
+    public CompletionStage<String> routerAnswer() {
+        return reach.firstAnswer();
     }
 
     /** Waits for the router, and returns a clause on what it did; empty if it was not asked. */

@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +35,8 @@ final class OwnerReach implements AddressWatch.Listener {
     private final LocalSwarmRecords book;
     private final RosterMembership membership;
     private final int port;
-    private final boolean mapsPort;
+    private final PortRequest request;
+    private volatile boolean isInviting;
     private final CompletableFuture<String> router = new CompletableFuture<>();
     private volatile @Nullable PortMapping mapping;
     private final MdnsAnnouncement announcement;
@@ -47,20 +49,39 @@ final class OwnerReach implements AddressWatch.Listener {
             MachineSettings settings,
             LocalSwarmRecords book,
             RosterMembership membership,
-            boolean mapsPort) {
+            PortRequest request) {
         this.environment = environment;
         announcement = new MdnsAnnouncement(environment);
         this.settings = settings;
         this.book = book;
         this.membership = membership;
         port = membership.port();
-        this.mapsPort = mapsPort;
+        this.request = request;
+    }
+
+    /** Whether the router is left alone for now, since no other machine could use the port. */
+    boolean defersRouter() {
+        return request == PortRequest.ONCE_NEEDED
+                && !isInviting
+                && book.roster().members().size() == 1
+                && book.isAdministrator()
+                && new Administrator(book).ledger().entries().isEmpty();
+    }
+
+    /** The next look asks the router. */
+    void expectInvitation() {
+        isInviting = true;
+    }
+
+    /** Completes with the clause of {@link #router}, however late the first try is. */
+    CompletionStage<String> firstAnswer() {
+        return router;
     }
 
     /** Waits for the first try, and returns a clause on what the router did; empty if it was not asked. */
     String router() {
         try {
-            boolean looks = mapsPort
+            boolean looks = request != PortRequest.NEVER
                     && !InetAddress.getByName(new OwnAddresses(settings.profile()).local())
                             .isLoopbackAddress();
             return looks
@@ -85,7 +106,12 @@ final class OwnerReach implements AddressWatch.Listener {
             hasAnnounced = true;
             announcement.begin(own, book, port);
         }
-        if (!mapsPort || !(own instanceof Inet4Address) || AddressScope.of(own.getAddress()) == AddressScope.PUBLIC) {
+        if (defersRouter()) {
+            return;
+        }
+        if (request == PortRequest.NEVER
+                || !(own instanceof Inet4Address)
+                || AddressScope.of(own.getAddress()) == AddressScope.PUBLIC) {
             router.complete("");
         } else if (mapping == null && System.nanoTime() - nextAskNanos >= 0) {
             router.complete(openPort());

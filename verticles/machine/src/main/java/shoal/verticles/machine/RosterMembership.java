@@ -86,6 +86,9 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     /** Keeps the machine reachable when its address changes. */
     abstract AddressWatch.Listener reach();
 
+    /** Gets the addresses that an invitation will carry. It may block for seconds. */
+    void beforeInvitation(AddressWatch watch) {}
+
     /** The machine that has this membership. It has yet to be started. */
     public Machine newMachine() throws IOException {
         var made = new Machine(environment, ofMachine(draft(chosen, Role.NODE)).profile(), this, settings.software());

@@ -184,10 +184,10 @@ final class Background {
                 && UserService.ofSystem(environment).isInstalledFor(machine.path(), options);
     }
 
-    /** Starts the machine's service if it has one and there are no options, and else a process. Returns whether it runs. */
+    /** Starts the machine's service if it has one and the user has given no options, and else a process. Returns whether it runs. */
     boolean start(List<String> options) throws IOException, InterruptedException {
-        return start(
-                new Start(options, options.isEmpty() && isService(options), null), OwnProgram.command(environment));
+        boolean asService = options.stream().allMatch(MachineStore.IMPLICIT::equals) && isService(List.of());
+        return start(new Start(options, asService, null), OwnProgram.command(environment));
     }
 
     private boolean start(Start how, List<String> program) throws IOException, InterruptedException {

@@ -330,6 +330,9 @@ final class MachineOptions {
                 option.originalStringValues().forEach(value -> words.add(option.longestName() + "=" + value));
             }
         }
+        if (spec.commandLine().getParseResult().hasMatchedOption(MachineStore.IMPLICIT)) {
+            words.add(MachineStore.IMPLICIT);
+        }
         if (!isPublic && agreedToPublic) {
             words.add("--public");
         }

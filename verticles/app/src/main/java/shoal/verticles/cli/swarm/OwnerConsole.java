@@ -114,8 +114,9 @@ final class OwnerConsole implements AutoCloseable {
                                     : "ready: a model is loaded when it is asked for, shoal list shows them"
                             : owner.arriving().isEmpty() ? "still starting" : "the model arrives");
         }
+        boolean defersRouter = owner.defersRouter();
         out.show("asking the router");
-        String router = ErrorLine.printable(owner.router()); // The invitation names the port that it opens.
+        String router = defersRouter ? "" : owner.router(); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
         Reply.Pages pages = view.await(view.pages());
@@ -125,7 +126,13 @@ final class OwnerConsole implements AutoCloseable {
             out.println("phones        shoal people add NAME makes a link to scan");
         }
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
-        tellReach(router);
+        owner.relayTroubles().forEach(trouble -> out.println(ErrorLine.printable(trouble)));
+        if (defersRouter) {
+            out.println("Other machines can join once you run: shoal invite");
+            owner.routerAnswer().thenAccept(this::tellReach);
+        } else {
+            tellReach(router);
+        }
         if (invites) {
             InvitationText.printFirst(
                     environment,
@@ -163,8 +170,8 @@ final class OwnerConsole implements AutoCloseable {
         return arrived.size() == owner.arriving().size();
     }
 
-    private void tellReach(String router) {
-        owner.relayTroubles().forEach(trouble -> out.println(ErrorLine.printable(trouble)));
+    private void tellReach(String answer) {
+        String router = ErrorLine.printable(answer);
         Charter charter = book.roster().charter();
         if (charter.relays().isEmpty()
                 && charter.addresses().stream()

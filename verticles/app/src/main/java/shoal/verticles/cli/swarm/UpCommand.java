@@ -36,6 +36,7 @@ import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.TemplateFile;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.machine.OwnerMembership;
+import shoal.verticles.machine.PortRequest;
 import shoal.verticles.machine.RoleStoreMigration;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
@@ -86,6 +87,12 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(names = "--no-port-mapping", description = "Do not ask the router to open a UDP port by PCP or UPnP.")
     private boolean withoutPortMapping;
+
+    @Option(
+            names = MachineStore.IMPLICIT,
+            hidden = true,
+            description = "Another command starts this machine: ask the router only once others may join.")
+    private boolean isImplicit;
 
     @Option(
             names = "--tracker",
@@ -242,7 +249,7 @@ public final class UpCommand implements Callable<Integer> {
                         seeds.arriving(),
                         seeds::arrived,
                         new ModelOrigins(environment)::restore),
-                !withoutPortMapping);
+                withoutPortMapping ? PortRequest.NEVER : isImplicit ? PortRequest.ONCE_NEEDED : PortRequest.AT_START);
         try (Machine machine = owner.newMachine()) {
             try {
                 machine.start();
