@@ -2,6 +2,7 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -136,6 +137,37 @@ final class SurroundingsIT {
                 atHome(lab, "down");
             }
         }
+    }
+
+    /** The new version's launcher kills the upgrade that starts it, by when the old machine has ended. */
+    @Test
+    @Tag("deep")
+    @Tag("machines")
+    void theCommandAfterAKilledUpgradeSaysHowToGoOn() throws Exception {
+        Computer attic = testbed.withOwnHomes().on("attic");
+        stayOnLoopback("attic");
+        Path launcher = Files.writeString(directory.resolve("launcher"), "#!/bin/sh\nkill -9 $PPID\n");
+        assertTrue(launcher.toFile().setExecutable(true));
+        attic.command("up", "--background", "--set", "threads=1");
+        try {
+            assertNotEquals(
+                    0,
+                    attic.attempt("finish-upgrade", launcher.toString(), "9.9.9")
+                            .awaitExit());
+            for (String next : List.of("status", "members")) {
+                String said = attic.attempt(next).said();
+                assertTrue(
+                        said.contains("The upgrade to Shoal 9.9.9 did not finish, and has left this machine off.")
+                                && said.contains("Start it with: shoal up --background --set=threads=1\n"),
+                        said);
+            }
+            Files.delete(attic.home.resolve(".local/bin/shoal"));
+            attic.command("up", "--background", "--set=threads=1");
+        } finally {
+            attic.command("down");
+        }
+        String said = attic.attempt("status").said();
+        assertTrue(said.contains("Start it with: shoal up --background") && !said.contains("upgrade"), said);
     }
 
     private String atHome(Namespaces lab, String... words) throws Exception {

@@ -230,8 +230,10 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 () -> NodeMemoryBudget.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
-        node.deploy(new AdminHandler(started, settings.store(), book, view, departure, answers, toldStart));
+        node.deploy(new AdminHandler(
+                started, settings.store(), book, view, departure, answers, () -> beforeInvitation(watch), toldStart));
         drain = answers;
+        UpgradeNote.delete(settings.store());
     }
 
     @Override

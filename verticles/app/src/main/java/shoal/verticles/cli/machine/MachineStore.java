@@ -14,6 +14,7 @@ import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.UpgradeNote;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
@@ -119,8 +120,9 @@ public record MachineStore(Environment environment, Path path, LocalSwarmRecords
 
     public void requireRunning() throws IOException {
         if (!isRunning()) {
-            throw new IOException(
-                    "Shoal does not run on this machine. Start it with: shoal " + command() + " --background");
+            // The remedy for an unfinished upgrade has been told, and names the machine's options.
+            throw new IOException("Shoal does not run on this machine."
+                    + (UpgradeNote.isIn(path) ? "" : " Start it with: shoal " + command() + " --background"));
         }
     }
 

@@ -8,6 +8,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.UpgradeNote;
 
 /** Names the swarm that a command is about. */
 public final class SwarmStoreOption {
@@ -18,6 +20,7 @@ public final class SwarmStoreOption {
     private @Nullable Path named;
 
     private final Environment environment;
+    private boolean hasLooked;
 
     public SwarmStoreOption(Environment environment) {
         this.environment = environment;
@@ -33,7 +36,7 @@ public final class SwarmStoreOption {
     }
 
     public Optional<MachineStore> findIfAny() throws IOException {
-        return MachineStore.find(environment, named, MachineStore.OWNER, MachineStore.MEMBER);
+        return find(MachineStore.OWNER, MachineStore.MEMBER);
     }
 
     public MachineStore find() throws IOException {
@@ -42,8 +45,29 @@ public final class SwarmStoreOption {
 
     /** Prefers a membership to an own swarm. */
     public MachineStore findMembership() throws IOException {
-        return MachineStore.find(environment, named, MachineStore.MEMBER, MachineStore.OWNER)
-                .orElseThrow(this::none);
+        return find(MachineStore.MEMBER, MachineStore.OWNER).orElseThrow(this::none);
+    }
+
+    private Optional<MachineStore> find(String first, String second) throws IOException {
+        Optional<MachineStore> found = MachineStore.find(environment, named, first, second);
+        if (found.isPresent() && !hasLooked) {
+            hasLooked = true;
+            tellUnfinishedUpgrade(found.get());
+        }
+        return found;
+    }
+
+    /** An upgrade that was killed could tell nobody. */
+    private void tellUnfinishedUpgrade(MachineStore machine) throws IOException {
+        if (UpgradeNote.unfinished(machine.path()).orElse(null) instanceof UpgradeNote note) {
+            String cause = "The upgrade to Shoal " + note.version() + " did not finish";
+            ProcessHandle running = AdminClient.process(machine.path()).orElse(null);
+            if (running == null) {
+                environment.note(cause + ", and has left this machine off.\nStart it with: " + note.startCommand());
+            } else if (running.pid() == note.earlierPid()) {
+                environment.note(cause + ", and the earlier one still runs.\nFinish it with: shoal restart");
+            }
+        }
     }
 
     private IOException none() {

@@ -124,6 +124,14 @@ final class Background {
         return new Start(options, isService(options), directory.isDirectory() ? directory : null);
     }
 
+    /** What a user types for such a start, in a POSIX shell. */
+    String typed(Start how) {
+        return how.options.stream()
+                .filter(option -> !how.asService && !option.equals(MachineStore.IMPLICIT))
+                .map(option -> option.matches("[\\w=.,:/-]+") ? option : "'" + option.replace("'", "'\\''") + "'")
+                .reduce("shoal " + machine.command() + " --background", (line, option) -> line + " " + option);
+    }
+
     void tellLostVariables(Start how) throws IOException {
         var lost = new TreeSet<>(variables());
         lost.removeAll(new EnvironmentSettings(environment.variables()).names());

@@ -18,6 +18,8 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.install.Installation;
 import shoal.verticles.install.ProgramFiles;
+import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.UpgradeNote;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
 
@@ -71,18 +73,24 @@ public final class FinishUpgradeCommand implements Callable<Integer> {
         var background = new Background(environment, machine);
         Background.Start how = background.lastStart();
         List<String> earlier = OwnProgram.command(environment);
+        var note = new UpgradeNote(
+                version,
+                AdminClient.process(machine.path()).map(ProcessHandle::pid).orElse(0L),
+                background.typed(how));
         Path before = installation.use(launcher);
-        environment.println("handing over, and starting Shoal " + version + " …");
-        if (starts(background, how, List.of(installation.link().toString()), LAST_ANSWERS)) {
-            installation.keepOnly(launcher, ProgramFiles.ownJar());
-            return;
+        try (FileChannel _ = note.write(machine.path())) {
+            environment.println("handing over, and starting Shoal " + version + " …");
+            if (starts(background, how, List.of(installation.link().toString()), LAST_ANSWERS)) {
+                installation.keepOnly(launcher, ProgramFiles.ownJar());
+                return;
+            }
+            installation.use(before);
+            environment.println("going back to Shoal " + Version.number() + " …");
+            boolean isBack = starts(background, how, earlier, Duration.ZERO);
+            throw new IOException("Shoal " + version + " did not start"
+                    + (isBack ? ", so this machine runs " + Version.number() + " again" : ", nor did the earlier one")
+                    + ". shoal logs says why.");
         }
-        installation.use(before);
-        environment.println("going back to Shoal " + Version.number() + " …");
-        boolean isBack = starts(background, how, earlier, Duration.ZERO);
-        throw new IOException("Shoal " + version + " did not start"
-                + (isBack ? ", so this machine runs " + Version.number() + " again" : ", nor did the earlier one")
-                + ". shoal logs says why.");
     }
 
     private static boolean starts(Background background, Background.Start how, List<String> program, Duration limit)
