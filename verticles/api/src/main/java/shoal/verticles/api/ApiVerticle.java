@@ -274,7 +274,7 @@ public final class ApiVerticle extends VerticleBase {
                 .handler(request -> keys.recognise(request, isClient -> status.health(request, isClient)));
         new PageFiles(
                         visitors,
-                        () -> Stream.concat(peerRoute.sources().stream(), entrance.sources().stream())
+                        page -> Stream.concat(peerRoute.sources().stream(), entrance.sources(page).stream())
                                 .toList())
                 .mount(router);
         entrance.mount(router);

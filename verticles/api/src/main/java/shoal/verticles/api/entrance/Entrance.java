@@ -21,6 +21,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.AllowedOrigins;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
@@ -116,8 +117,8 @@ public final class Entrance implements AllowedOrigins {
     }
 
     /** The origins that a page may go on at, as sources of a security policy. */
-    public List<String> sources() {
-        return known.sources();
+    public List<String> sources(HttpServerRequest page) {
+        return known.sources(page, new OriginPolicy(profile.api()));
     }
 
     private void wake() {

@@ -1,5 +1,6 @@
 package shoal.verticles.api.entrance;
 
+import io.vertx.core.http.HttpServerRequest;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.verticles.api.http.AllowedOrigins;
+import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.identity.KeyedChain;
 import shoal.verticles.identity.SwarmNames;
@@ -87,8 +89,15 @@ record SwarmOrigins(
                         .flatMap(other -> other.getValue().origins(secure, all));
     }
 
-    /** For a page's {@code connect-src}, which cannot name an IPv6 address. A page keeps its policy, so every name is there, used or not. */
-    List<String> sources() {
+    /**
+     * For a page's {@code connect-src}, which cannot name an IPv6 address. A page keeps its policy, so every name is there, used or not.
+     * A proxy takes only 4 KiB of headers, so the list has nothing that the page cannot use: behind {@code api.proxyPort} it turns to no
+     * other machine, and under HTTPS to no plain address.
+     */
+    List<String> sources(HttpServerRequest page, OriginPolicy access) {
+        if (access.isFromProxy(page)) {
+            return List.of();
+        }
         return Stream.of(
                         Stream.ofNullable(names)
                                 .flatMap(all -> all.all().stream())
@@ -96,7 +105,7 @@ record SwarmOrigins(
                         origins(false, _ -> true).filter(origin -> !origin.contains("[")),
                         cards().map(PageCard::named))
                 .flatMap(each -> each)
-                .filter(source -> !source.isEmpty())
+                .filter(source -> source.startsWith(page.isSSL() ? "https:" : "http"))
                 .distinct()
                 .toList();
     }

@@ -2,6 +2,7 @@ package shoal.verticles.api.page;
 
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
+import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
@@ -11,7 +12,7 @@ import java.lang.ref.SoftReference;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import java.util.zip.CRC32C;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.api.http.ApiException;
@@ -47,7 +48,7 @@ public final class PageFiles {
     /** A download holds one such part at a time. */
     private static final int PART_BYTES = 32 << 10;
 
-    private final Supplier<List<String>> sources;
+    private final Function<HttpServerRequest, List<String>> sources;
     private final AnonymousConnectionLimiter visitors;
 
     /** All downloads of a file share one copy, which the JVM may drop once they have ended. */
@@ -56,7 +57,7 @@ public final class PageFiles {
     private record Content(Buffer bytes, String tag) {}
 
     /** @param sources where else the page may connect at present, as sources of a security policy */
-    public PageFiles(AnonymousConnectionLimiter visitors, Supplier<List<String>> sources) {
+    public PageFiles(AnonymousConnectionLimiter visitors, Function<HttpServerRequest, List<String>> sources) {
         this.visitors = visitors;
         this.sources = sources;
     }
@@ -82,11 +83,11 @@ public final class PageFiles {
     }
 
     private void write(RoutingContext request, String name, Content content) {
+        // Scripts connect under their page's policy, and the workers only to this machine.
+        List<String> others = name.endsWith(".html") ? sources.apply(request.request()) : List.of();
         HttpServerResponse response = request.response()
                 .putHeader("Content-Type", TYPES.get(name.substring(name.lastIndexOf('.') + 1)))
-                .putHeader(
-                        "Content-Security-Policy",
-                        POLICY + "; connect-src 'self' blob: " + String.join(" ", sources.get()))
+                .putHeader("Content-Security-Policy", POLICY + "; connect-src 'self' blob: " + String.join(" ", others))
                 .putHeader("X-Content-Type-Options", "nosniff")
                 .putHeader("Cache-Control", "no-cache");
         if (name.equals("index.html") || name.endsWith(".js")) { // Only an isolated page gets threads for WebAssembly.

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -36,13 +37,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
+import shoal.codec.member.Roster;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.api.http.OriginPolicy;
+import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
@@ -232,6 +236,65 @@ final class EntranceTest {
         }
     }
 
+    /** The head of the answer. */
+    private static String ask(int port, String lines) throws IOException {
+        try (var client = new Socket("127.0.0.1", port)) {
+            client.getOutputStream()
+                    .write((lines + "\r\nConnection: close\r\n\r\n").getBytes(StandardCharsets.US_ASCII));
+            return new String(client.getInputStream().readAllBytes(), StandardCharsets.US_ASCII).split("\r\n\r\n")[0];
+        }
+    }
+
+    /** By default nginx answers 502 for more than 4 KiB of headers. */
+    @Test
+    void aProxyGetsShortHeadersAmongTheMostMembers() throws IOException {
+        var others = new HashMap<NodeId, PageCard>();
+        for (int number = 2; number <= Roster.MAX_MEMBERS; number++) {
+            others.put(
+                    Identity.create().nodeId(),
+                    new PageCard(
+                            "192.168.100." + (number - 2),
+                            8080,
+                            number,
+                            8443,
+                            "https://pc" + number + ".example.org",
+                            null));
+        }
+        var known = new SwarmOrigins(
+                new PageAccessMessage.Entrance("", null, null, null, null, null),
+                new PageCard("192.168.7.2", 8080, 1, 8443, "", null),
+                others,
+                new SwarmNames("shoal-12ab34"),
+                null,
+                null);
+        Vertx vertx = vertx();
+        Router router = Router.router(vertx);
+        int proxyPort = vertx.createHttpServer()
+                .requestHandler(router)
+                .listen(0, "127.0.0.1")
+                .await()
+                .actualPort();
+        int plainPort = vertx.createHttpServer()
+                .requestHandler(router)
+                .listen(0, "127.0.0.1")
+                .await()
+                .actualPort();
+        var access = new OriginPolicy(
+                new ProfileReader().set("api.proxyPort=" + proxyPort).read().api(), known);
+        new PageFiles(
+                        new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE),
+                        page -> known.sources(page, access))
+                .mount(router);
+
+        assertEquals(255, others.size());
+        for (String path : List.of("/", "/join", "/page/main.js")) {
+            String request = "GET " + path + " HTTP/1.1\r\nHost: localhost";
+            String head = ask(proxyPort, request);
+            assertTrue(head.startsWith("HTTP/1.1 200") && head.contains("connect-src") && head.length() < 4096, head);
+            assertEquals(!path.endsWith(".js"), ask(plainPort, request).contains("http://192.168.100.254:8080"), path);
+        }
+    }
+
     @Test
     void theSwarmsPagesGetNothingThatNeedsNoKey() throws IOException {
         var names = new SwarmNames("shoal-12ab34");
@@ -270,15 +333,9 @@ final class EntranceTest {
                 "192.168.7.2 http://shoal-12ab34.local:8080 true",
                 "localhost http://192.168.7.3:8080 false")) {
             String[] parts = row.split(" ");
-            try (var client = new Socket("127.0.0.1", server.actualPort())) {
-                client.getOutputStream()
-                        .write(("OPTIONS / HTTP/1.1\r\nConnection: close\r\nHost: " + parts[0] + "\r\nOrigin: "
-                                        + parts[1] + "\r\n\r\n")
-                                .getBytes(StandardCharsets.US_ASCII));
-                String answer = new String(client.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
-                assertEquals(
-                        parts[2], String.valueOf(answer.contains("Allow-Origin") && answer.contains("DELETE")), row);
-            }
+            String answer =
+                    ask(server.actualPort(), "OPTIONS / HTTP/1.1\r\nHost: " + parts[0] + "\r\nOrigin: " + parts[1]);
+            assertEquals(parts[2], String.valueOf(answer.contains("Allow-Origin") && answer.contains("DELETE")), row);
         }
     }
 }
