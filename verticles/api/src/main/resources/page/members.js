@@ -8,7 +8,7 @@ import { qrCode } from "./qr.js";
 
 /**
  * @typedef {{name: string, role: string, online: boolean}} Member
- * @typedef {{model: string, machines: {machine: string, percent: number}[], whole: boolean, lost_with: string[], trouble: string}} Copies
+ * @typedef {{model: string, machines: {machine: string, percent: number, off?: boolean}[], whole: boolean, lost_with: string[], trouble: string, mirrors?: string[]}} Copies
  * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[], copies?: Copies[]}} Roster
  * @typedef {{code: string, qr: string[], local_only: boolean, line?: string, powershell_line?: string, install_trouble?: string}} Invitation
  */
@@ -68,7 +68,7 @@ function show(roster) {
       isOn: online,
       isHere: name === roster.machine,
       isNeeded: Boolean(roster.copies?.some(({ lost_with }) => lost_with.includes(name))),
-      lines: [ROLES[role] ?? role, ...holdings(roster, name, role)],
+      lines: [ROLES[role] ?? role, ...holdings(roster, name)],
     })),
   );
 }
@@ -87,23 +87,29 @@ function troubles({ members, copies = [] }) {
 }
 
 /**
- * What the swarm would lose with a machine, and how much a standby has of the models that still depend on one machine.
+ * What the swarm would lose with a machine, and how much a mirror has of the models that still depend on one machine.
  * @param {Roster} roster
  * @param {string} name
- * @param {string} role
  */
-function holdings({ members, copies = [] }, name, role) {
+function holdings({ members, copies = [] }, name) {
   if (members.length < 2 || !copies.length) return [];
-  const lost = copies.filter(({ lost_with }) => lost_with.includes(name)).map(({ model }) => model);
-  const partial = copies.flatMap(({ model, machines, lost_with }) => {
+  const lost = copies.filter(({ lost_with }) => lost_with.includes(name));
+  const off = lost.flatMap(({ machines }) =>
+    machines.filter((copy) => copy.off && copy.percent === 100 && copy.machine !== name).map(({ machine }) => machine),
+  );
+  const partial = copies.flatMap(({ model, machines, lost_with, mirrors = [] }) => {
     const percent = machines.find(({ machine }) => machine === name)?.percent ?? 0;
-    return role === "standby" && lost_with.length && percent > 0 && percent < 100
+    return mirrors.includes(name) && lost_with.length && percent > 0 && percent < 100
       ? [`${percent}\u00a0% of ${model}`]
       : [];
   });
+  const waiting = [...new Set(off)];
+  const until = waiting.length ? ` A copy is on ${waiting.join(", ")}, which ${waiting.length > 1 ? "are" : "is"} off.` : "";
   return [
     ...(partial.length ? [`Has ${partial.join(", ")}.`] : []),
-    lost.length ? `Without it the swarm loses ${lost.join(", ")}.` : "No model depends on it.",
+    lost.length
+      ? `Without it the swarm loses ${lost.map(({ model }) => model).join(", ")}.${until}`
+      : "No model depends on it.",
   ];
 }
 

@@ -107,7 +107,7 @@ async function refresh() {
   const cards = listed?.data ?? [];
   const stored = (/** @type {string} */ id) => store?.models.find(({ name }) => name === id);
   // This route asks every machine about its disk, so it is spared where nothing is new.
-  if (dialog.open || !store || !cards.every(({ id }) => stored(id))) store = await lookUp("v1/shoal/models");
+  if (dialog.open || !store || !cards.every(({ id }) => stored(id))) store = await lookUp("v1/shoal/models?recent=true");
   // Coordinators call a set of parts by its joined name.
   const fileOf = (/** @type {string} */ id) => stored(id)?.file.replace(/-\d{5}-of-\d{5}(?=\.gguf$)/, "") ?? id;
   models = cards.map((card) => {

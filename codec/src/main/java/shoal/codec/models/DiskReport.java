@@ -7,6 +7,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.codec.internal.Internal;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 
@@ -113,7 +114,16 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
 
     /** @throws MalformedException if it is none */
     public static DiskReport parse(byte[] bytes) {
-        var in = new ByteCursor(bytes);
+        return read(new ByteCursor(bytes));
+    }
+
+    /**
+     * Leaves what a later version has appended.
+     *
+     * @hidden
+     */
+    @Internal
+    public static DiskReport read(ByteCursor in) {
         return new DiskReport(
                 ModelFieldCodec.number(in),
                 ModelFieldCodec.number(in),

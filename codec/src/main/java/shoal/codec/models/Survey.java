@@ -192,7 +192,12 @@ public record Survey(ModelList list, List<Seen> machines) {
                                 + " The hub cannot help: " + trouble);
     }
 
-    /** The members without any one of which the others would lack a part of these files. A machine that is off counts with its last report. */
+    /**
+     * The members without any one of which the others would lack a part of these files. A machine that is off counts with its last report.
+     *
+     * @deprecated a machine that is off may never return. {@link #isWhole} can count only those that are on.
+     */
+    @Deprecated
     public List<Member> lastHolders(ModelFiles files) {
         return machines.stream()
                 .filter(lost -> isWhole(files, _ -> true) && !isWhole(files, other -> !other.equals(lost)))

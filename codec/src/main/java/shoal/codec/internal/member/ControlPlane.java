@@ -3,7 +3,6 @@ package shoal.codec.internal.member;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import shoal.codec.base.NodeId;
@@ -40,21 +39,6 @@ public record ControlPlane(Set<NodeId> controllers, Set<NodeId> absent) {
         return of(candidates(roster).stream().map(Member::id).toList(), isOff);
     }
 
-    /** The member that copies the models of a large swarm, beside {@link Roster#standby}. */
-    public static Optional<Member> secondMirror(Roster roster) {
-        List<Member> candidates = candidates(roster);
-        return candidates.size() <= SMALL_SWARM
-                ? Optional.empty()
-                : latecomers(candidates).stream().filter(Member::canStandBy).findFirst();
-    }
-
-    /** Whether a member copies all models to stand by. */
-    public static boolean isMirror(Roster roster, NodeId machine) {
-        Predicate<Member> isIt = member -> member.id().equals(machine);
-        return roster.standby().filter(isIt).isPresent()
-                || secondMirror(roster).filter(isIt).isPresent();
-    }
-
     private static List<Member> candidates(Roster roster) {
         return roster.members().stream()
                 .filter(member -> member.right() == Right.COORDINATE)
@@ -65,7 +49,7 @@ public record ControlPlane(Set<NodeId> controllers, Set<NodeId> absent) {
      * Machines that joined together mostly stand in one room, and are switched off together. So this part begins in the roster's second
      * half, at a power of two, which changes only when the swarm has doubled.
      */
-    private static <T> List<T> latecomers(List<T> all) {
+    public static <T> List<T> latecomers(List<T> all) {
         return all.subList(Integer.highestOneBit(all.size() - 1), all.size());
     }
 

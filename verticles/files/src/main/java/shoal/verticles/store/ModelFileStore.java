@@ -11,6 +11,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -19,6 +20,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
@@ -68,6 +70,7 @@ public final class ModelFileStore implements AutoCloseable {
     private final PieceVerifier integrity;
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
     private volatile long quotaBytes;
+    private volatile EvictionGuard guard = EvictionGuard.NONE;
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
     /**
      * The metadata of every info-hash under which a file was adopted or requested. One content may have several names.
@@ -125,6 +128,21 @@ public final class ModelFileStore implements AutoCloseable {
     public void limit(long bytes) throws IOException {
         quotaBytes = bytes;
         caches.giveWay(0);
+    }
+
+    /** From now on the store asks it before it evicts a file, or gives its name to another. */
+    public synchronized void guardWith(EvictionGuard next) {
+        if (guard instanceof PendingEvictionGuard pending) {
+            pending.become(next);
+        }
+        guard = next;
+    }
+
+    /** Unless the store has a guard, evictions wait from now on until it {@link #guardWith gets one}. */
+    public synchronized void expectGuard() {
+        if (guard == EvictionGuard.NONE) {
+            guard = new PendingEvictionGuard();
+        }
     }
 
     public KvDiskQuota caches() {
@@ -214,13 +232,15 @@ public final class ModelFileStore implements AutoCloseable {
     }
 
     /**
-     * Evicts the least recently used files until the wanted bytes fit the quota. It deletes nothing if the disk would
-     * lack room even then, counting what other downloads have reserved.
+     * Names the least recently used files that must go for the wanted bytes to fit the quota.
+     *
+     * @throws IOException if the quota or the disk would lack room even then, counting what other downloads have reserved
      */
-    private void makeRoom(Hash256 piecesRoot, long wantedBytes, String name) throws IOException {
+    private List<Hash256> inTheWay(Hash256 piecesRoot, long wantedBytes, String name, Map<Hash256, String> spared)
+            throws IOException {
         BusyFiles.reclaim();
         List<StoreEntry> own = entries.values().stream().filter(this::isOurs).toList();
-        List<StoreEntry> going = StoreEviction.choose(own, notes, quotaBytes, piecesRoot, wantedBytes, name);
+        List<StoreEntry> going = StoreEviction.choose(own, notes, quotaBytes, piecesRoot, wantedBytes, name, spared);
         long freed = caches.heldBytes()
                 + going.stream().mapToLong(StoreEntry::heldBytes).sum();
         long promised = own.stream()
@@ -230,9 +250,35 @@ public final class ModelFileStore implements AutoCloseable {
         if (freed < wantedBytes) {
             StoreFileMover.requireSpace(partials.directory(), wantedBytes - freed, promised, reservedBytes, name);
         }
-        for (StoreEntry entry : going) {
-            remove(entry.root());
+        return going.stream().map(StoreEntry::root).toList();
+    }
+
+    /** Deletes a file that Shoal wrote here, unless it is pinned or in use, or the guard refuses. Returns whether no such file is left. */
+    public boolean evict(Hash256 piecesRoot) throws IOException {
+        if (!isEvictable(piecesRoot)) {
+            return ownBytes(piecesRoot) == 0 || isUsersOwn(piecesRoot) || isPinned(piecesRoot);
         }
+        return evict(List.of(piecesRoot)).isEmpty() && find(piecesRoot).isEmpty();
+    }
+
+    /** The store must not be locked. Returns what the guard has refused, and then deletes nothing. */
+    private Map<Hash256, String> evict(List<Hash256> going) throws IOException {
+        return guard.clear(going, () -> {
+            synchronized (this) {
+                requireOpen();
+                for (Hash256 root : going) {
+                    if (isEvictable(root)) { // It may have come into use meanwhile.
+                        remove(root);
+                    }
+                }
+            }
+        });
+    }
+
+    private synchronized boolean isEvictable(Hash256 piecesRoot) {
+        return entries.get(piecesRoot) instanceof StoreEntry entry
+                && isOurs(entry)
+                && StoreEviction.mayGo(entry, notes);
     }
 
     /** What computes its hashes. */
@@ -444,24 +490,42 @@ public final class ModelFileStore implements AutoCloseable {
      *     is {@link #hold held}
      * @throws IOException if the quota or the disk has no room
      */
-    public synchronized StoredFile begin(Metainfo metainfo, long wantedBytes) throws IOException {
+    public StoredFile begin(Metainfo metainfo, long wantedBytes) throws IOException {
+        var spared = new LinkedHashMap<Hash256, String>();
+        while (true) {
+            List<Hash256> going;
+            synchronized (this) {
+                StoreEntry entry = writable(metainfo);
+                going = StoredFile.isLoan(metainfo.name()) || entry != null && entry.map == null
+                        ? List.of()
+                        : inTheWay(metainfo.piecesRoot(), wantedBytes, metainfo.name(), spared);
+                if (going.isEmpty()) {
+                    return beginInRoom(entry, metainfo, wantedBytes);
+                }
+            }
+            spared.putAll(evict(going));
+        }
+    }
+
+    /** The entry with this content, which is partial again if it was damaged. */
+    private @Nullable StoreEntry writable(Metainfo metainfo) throws IOException {
         requireOpen();
         StoreEntry entry = entries.get(metainfo.piecesRoot());
         if (entry != null && entry.isDamagedWhole() && !entry.isUnchanged()) {
             sweep(); // A repair would hide from the listeners that the file was written over.
             entry = entries.get(metainfo.piecesRoot());
         }
-        if (entry != null && entry.isDamagedWhole()) {
-            entry = makeRepairable(entry);
-        }
+        return entry != null && entry.isDamagedWhole() ? makeRepairable(entry) : entry;
+    }
+
+    private StoredFile beginInRoom(@Nullable StoreEntry begun, Metainfo metainfo, long wantedBytes) throws IOException {
+        StoreEntry entry = begun;
         boolean isLoan = StoredFile.isLoan(metainfo.name());
         if (isLoan) {
             if (wantedBytes > Math.max(0, caches.limitBytes())) {
                 throw new IOException("the models leave no room for " + metainfo.name());
             }
             KvCacheFolder.create(partialLoans.directory());
-        } else if (entry == null || entry.map != null) {
-            makeRoom(metainfo.piecesRoot(), wantedBytes, metainfo.name());
         }
         if (entry == null) {
             PartialFiles.requireName(metainfo.name());
@@ -649,9 +713,11 @@ public final class ModelFileStore implements AutoCloseable {
         Path place = shards.resolve(entry.metainfo.name());
         // Nodes find such a file by its name, so a stale one must not keep that.
         boolean needsName = entry.metainfo.name().matches("shard-\\d+\\.gguf")
-                && at(place).noneMatch(other -> notes.isNeeded(other.root()));
+                && at(place).noneMatch(other -> notes.isNeeded(other.root()) || guard.watches(other.root()));
         boolean isFree = !Files.exists(place, LinkOption.NOFOLLOW_LINKS)
-                || at(place).anyMatch(other -> other == entry || notes.mayEvict(place, other.root()));
+                || at(place)
+                        .anyMatch(other ->
+                                other == entry || notes.mayEvict(place, other.root()) && !guard.watches(other.root()));
         return isFree || needsName ? place : shards.resolve(entry.root().toShortHex() + "-" + place.getFileName());
     }
 

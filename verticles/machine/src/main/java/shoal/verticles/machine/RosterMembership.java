@@ -161,6 +161,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
 
     @Override
     public void limit(ModelFileStore store, long quotaBytes) throws IOException {
+        store.expectGuard();
         store.limit(quotaBytes);
         if (quotaBytes == 0) {
             store.keepReserve();

@@ -8,6 +8,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.codec.models.Supply;
@@ -111,15 +112,17 @@ public final class SwarmView {
 
     /** Returns the roster, which members are online, and what they have. Any thread may call it. */
     Future<Reply.Members> members() {
-        Future<List<Reply.Copies>> copies = copies(false);
-        return clusterState(true)
-                .compose(this::members)
-                .compose(roster -> copies.map(all -> new Reply.Members(roster, book.isAdministrator(), all)));
+        // Each open page asks this every few seconds. In a large swarm, the survey that they share also finds who is
+        // on.
+        boolean isSmall = book.roster().members().size() <= ControlPlane.SMALL_SWARM;
+        return copies(false)
+                .compose(copies -> clusterState(isSmall)
+                        .compose(this::members)
+                        .map(roster -> new Reply.Members(roster, book.isAdministrator(), copies)));
     }
 
-    /** @param all false if it is enough to know that no model depends on one machine. Each open page asks that every few seconds */
-    private Future<List<Reply.Copies>> copies(boolean all) {
-        return onLoop(() -> bus.ask(BusAddresses.COPIES, all)).otherwise(List.of());
+    private Future<List<Reply.Copies>> copies(boolean isFresh) {
+        return onLoop(() -> bus.ask(BusAddresses.COPIES, isFresh)).otherwise(List.of());
     }
 
     private Future<Reply.Roster> members(SwarmPicture swarm) {

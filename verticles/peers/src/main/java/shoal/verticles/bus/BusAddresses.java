@@ -117,13 +117,13 @@ public final class BusAddresses {
     /** A machine answers true when it is done. */
     public static final Ask<ModelChangeRequest, Boolean> CHANGE_MODELS = new Ask<>("local.change-models");
 
-    /** A machine answers with the JSON of {@code /v1/shoal/models}. The question is whether the client could change them. */
-    public static final Ask<Boolean, String> LIST_MODELS = new Ask<>("local.list-models");
+    /** A machine answers with the JSON of {@code /v1/shoal/models}. */
+    public static final Ask<ModelListRequest, String> LIST_MODELS = new Ask<>("local.list-models");
 
     /** A machine answers for the model with this file name. */
     public static final Ask<String, Supply> SUPPLY = new Ask<>("local.supply");
 
-    /** A machine answers where its swarm's models lie.  */
+    /** A machine answers where its swarm's models lie. The question is whether all members are to be asked anew. */
     public static final Ask<Boolean, List<Reply.Copies>> COPIES = new Ask<>("local.copies");
 
     /** A machine answers with the only layers of this pieces root that each member's disk allows; one with room for all is left out. */

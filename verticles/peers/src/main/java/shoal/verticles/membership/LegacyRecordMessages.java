@@ -9,8 +9,8 @@ import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.models.DiskMessage;
 import shoal.codec.member.NotAdmittedException;
-import shoal.codec.models.DiskReport;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
@@ -110,7 +110,7 @@ public record LegacyRecordMessages(Context context, LocalSwarmRecords book) {
     }
 
     /** The frame for a report on the disk. @param differs whether the peer's list is known to; an older one then gets the list with it */
-    public Frame.Models models(PeerConnection peer, DiskReport report, boolean differs) {
+    public Frame.Models models(PeerConnection peer, DiskMessage report, boolean differs) {
         byte[] list = book.models().offer(ExchangePeer.of(peer));
         return new Frame.Models(
                 Hash256.sha256(list),
@@ -130,7 +130,7 @@ public record LegacyRecordMessages(Context context, LocalSwarmRecords book) {
     public Future<Void> askModels(PeerConnection peer) {
         return peer.has(Feature.RECORDS) || !peer.has(Feature.MODELS)
                 ? Future.succeededFuture()
-                : peer.ask(StreamKind.MODELS, models(peer, DiskReport.NONE, false), RecordExchange.TIMEOUT)
+                : peer.ask(StreamKind.MODELS, models(peer, DiskMessage.NONE, false), RecordExchange.TIMEOUT)
                         .compose(answer -> onWorker(() -> hear(peer, (Frame.Models) answer)));
     }
 }

@@ -14,7 +14,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFacts;
@@ -101,11 +100,6 @@ public final class ModelListRecord extends ReplicatedRecord<ModelList> {
                 facts.contextLength(),
                 template.isEmpty() ? facts.chatTemplate() : template,
                 facts.capabilities());
-    }
-
-    /** Whether this machine hands whole models out while others are off: as the standby, or as a member that was invited for files. */
-    public boolean isMirroredHere() {
-        return book.right() == Right.FILES || ControlPlane.isMirror(book.roster(), book.machine());
     }
 
     public ModelList list() {

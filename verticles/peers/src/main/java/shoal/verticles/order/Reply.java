@@ -58,12 +58,20 @@ public sealed interface Reply {
      * Where one model lies.
      *
      * @param whole whether the members have all of it among them, on or off
-     * @param lostWith the machines whose loss it would not survive
+     * @param lostWith the machines whose loss it would not survive. A copy on a machine that is off saves none of them
      * @param trouble why it cannot be loaded now; else empty
+     * @param mirrors the machines that are to have a whole copy
      */
-    record Copies(String model, List<Copy> machines, boolean whole, List<String> lostWith, String trouble) {}
+    record Copies(
+            String model,
+            List<Copy> machines,
+            boolean whole,
+            List<String> lostWith,
+            String trouble,
+            List<String> mirrors) {}
 
-    record Copy(String machine, int percent) {}
+    /** @param off whether the machine is not known to be on */
+    record Copy(String machine, int percent, boolean off) {}
 
     /** @param machine the name of the one that answers */
     record Roster(String swarm, @JsonProperty("private") boolean isPrivate, String machine, List<Member> members) {}

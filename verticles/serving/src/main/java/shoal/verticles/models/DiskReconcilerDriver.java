@@ -66,6 +66,7 @@ final class DiskReconcilerDriver {
     private CompletableFuture<Boolean> nextTurn = new CompletableFuture<>();
     private CompletableFuture<Boolean> turn = nextTurn;
     private List<Hash256> mirrored = List.of();
+    private volatile Set<Hash256> duties = Set.of();
     private volatile boolean stopped;
 
     /** Make it on the verticle's context. @param listing adds to the list what is due, and returns false while more is */
@@ -82,6 +83,12 @@ final class DiskReconcilerDriver {
     /** @param doubts as in {@link Input.Stirred} */
     void stir(boolean doubts) {
         driver.feed(new Input.Stirred(doubts));
+    }
+
+    /** Call it on the context. @param weights of the models of which this machine is to have a whole copy */
+    void mirror(Set<Hash256> weights) {
+        duties = weights;
+        stir(true);
     }
 
     void fileChanged() {
@@ -154,13 +161,9 @@ final class DiskReconcilerDriver {
     /** The owner describes the files of {@code up} anew, and never restores them. */
     private boolean isRestored(ModelFiles files) {
         return host.list().listed().stream()
-                .anyMatch(entry -> !(host.book().isOwner() && kept().contains(entry.file()))
+                .anyMatch(entry -> !(host.book().isOwner() && host.kept().contains(entry.file()))
                         && entry.files() instanceof ModelFiles other
                         && other.root().equals(files.root()));
-    }
-
-    private Set<String> kept() {
-        return Set.copyOf(host.book().roster().charter().models());
     }
 
     /** A file that was freed before has to be looked at again. It blocks. */
@@ -210,7 +213,7 @@ final class DiskReconcilerDriver {
                                 .flatMap(shard -> shard.files().stream())
                                 .collect(Collectors.toSet()))
                         .otherwise(Set.of()));
-        return new Input.Looked(list, kept(), host.book().isOwner(), claims, pulling, loaded);
+        return new Input.Looked(list, host.kept(), host.book().isOwner(), claims, pulling, loaded);
     }
 
     private boolean attempt(Callable<Boolean> work) {
@@ -256,8 +259,7 @@ final class DiskReconcilerDriver {
                         : new ModelShareFetch(host, files);
                 holdings.put(files.root(), holding);
                 tellWebSeeds();
-                ModelsContext.startThread(
-                        "model-share", () -> driver.feed(new Input.Brought(files, holding.bring(isKept))));
+                ModelsContext.startThread("model-share", () -> bring(files, holding, isKept));
             }
             case Chore.Release(ModelFiles files) -> {
                 if (holdings.remove(files.root()) instanceof ModelShareFetch holding) {
@@ -279,6 +281,14 @@ final class DiskReconcilerDriver {
             }
         }
         return true;
+    }
+
+    /** A duty that has come meanwhile has found the model under way, and must have it brought again. */
+    private void bring(ModelFiles files, ModelShareFetch holding, boolean isKept) {
+        boolean isMirror = duties.contains(files.root());
+        boolean isDone = holding.bring(isKept, isMirror);
+        context.runOnContext(_ ->
+                driver.feed(new Input.Brought(files, isDone && (isMirror || !duties.contains(files.root())))));
     }
 
     /** The turn's earlier chores may have hashed for minutes, and a pull may have begun or ended since its look. */
@@ -310,7 +320,7 @@ final class DiskReconcilerDriver {
                 .toList();
         long wanted =
                 host.book().models().all().stream().filter(SwarmModel::kept).count();
-        if (host.book().models().isMirroredHere() && !whole.equals(mirrored) && wanted > 0 && whole.size() == wanted) {
+        if (duties.containsAll(whole) && !whole.equals(mirrored) && wanted > 0 && whole.size() == wanted) {
             mirrored = whole;
             host.bus().tell(BusAddresses.MIRRORED, true);
         }

@@ -4,23 +4,28 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
-import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.models.DiskMessage;
+import shoal.codec.internal.models.MemberDisk;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelList;
@@ -54,17 +59,29 @@ final class DiskReportCollector {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final LocalSwarmRecords book;
-    private final Callable<DiskReport> own;
-    private final PersistentJsonList<Heard> heard;
+    private final Callable<DiskMessage> own;
+    private final DiskMemory memory;
     private final LegacyRecordMessages older;
     private final AtomicReference<ModelList> toldList;
 
-    /** What a machine last said of its files, for while it is off. @param report in base64 */
-    record Heard(String machine, String report) {}
+    /** Each member's last report. The cluster state gets it too, and says whether it still counts. */
+    private final Map<NodeId, DiskMessage> told;
+
+    private volatile Listener listener = new Listener() {};
+
+    interface Listener {
+        /** Another machine's files or intent have changed. */
+        default void heardNews() {}
+
+        /** Takes a question's attachment, and returns that of the answer. It may block. */
+        default DiskMessage.@Nullable Attachment answer(DiskMessage.Attachment question) {
+            return null;
+        }
+    }
 
     /** It blocks. */
     DiskReportCollector(
-            Context context, PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Callable<DiskReport> own)
+            Context context, PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Callable<DiskMessage> own)
             throws IOException {
         this.bus = bus;
         this.context = context;
@@ -73,29 +90,21 @@ final class DiskReportCollector {
         this.own = own;
         toldList = new AtomicReference<>(book.models().list());
         older = new LegacyRecordMessages(context, book);
-        heard = notes(book);
-        remembered(book)
-                .forEach((machine, report) ->
-                        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, report, false)));
-    }
-
-    private static PersistentJsonList<Heard> notes(LocalSwarmRecords book) throws IOException {
-        return new PersistentJsonList<>(book.models().folder().resolve("disks.json"), Heard[].class);
-    }
-
-    static Map<NodeId, DiskReport> remembered(LocalSwarmRecords book) throws IOException {
-        return notes(book).all().stream()
-                .collect(Collectors.toMap(
-                        each -> NodeId.parse(each.machine),
-                        each -> DiskReport.parse(Base64.getDecoder().decode(each.report))));
+        memory = new DiskMemory(book.models());
+        told = new ConcurrentHashMap<>(memory.reports());
+        told.forEach((machine, last) ->
+                bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, last.report(), false)));
     }
 
     /** On the context. */
-    void start() {
+    void start(Listener news) {
+        listener = news;
         peers.onStream(
                 StreamKind.MODELS,
-                stream -> stream.onFrame(frame -> context.executeBlocking(
-                                () -> news(stream.peer(), take(stream.peer(), frame, _ -> {})), false)
+                stream -> stream.onFrame(frame -> context.executeBlocking(() -> take(stream.peer(), frame), false)
+                        .compose(question -> attachmentFor(question.message())
+                                .compose(attachment -> context.executeBlocking(
+                                        () -> news(stream.peer(), question.differs(), attachment), false)))
                         .onSuccess(answer -> stream.send(answer).onSuccess(_ -> stream.end()))
                         .onFailure(
                                 failure -> stream.refuse(ErrorCode.MALFORMED, String.valueOf(failure.getMessage())))));
@@ -104,18 +113,27 @@ final class DiskReportCollector {
                     && (!isLarge()
                             || ControlPlane.of(book.roster(), _ -> false).includes(peer.id())
                             || book.isOwner())) {
-                exchange(peer, false, _ -> {});
+                exchange(peer, null);
             }
         });
         if (isLarge()) {
-            context.executeBlocking(this::ownReport, false);
+            context.executeBlocking(this::lookAtOwn, false);
             spread();
         } else {
             call(_ -> true, (_, _) -> {});
         }
     }
 
-    private boolean isLarge() {
+    /** The answer may wait for a survey, which needs the workers. */
+    private Future<DiskMessage.@Nullable Attachment> attachmentFor(DiskMessage question) {
+        return question.attachment() instanceof DiskMessage.Attachment attached
+                ? Future.fromCompletionStage(
+                        CompletableFuture.supplyAsync(() -> listener.answer(attached), Thread::startVirtualThread),
+                        context)
+                : Future.succeededFuture();
+    }
+
+    boolean isLarge() {
         return book.roster().members().size() > ControlPlane.SMALL_SWARM;
     }
 
@@ -128,8 +146,21 @@ final class DiskReportCollector {
     }
 
     void spread() {
-        context.runOnContext(_ -> GossipTargets.audience(peers, book)
-                .onSuccess(all -> all.forEach(peer -> exchange(peer, false, _ -> {}))));
+        context.runOnContext(_ ->
+                GossipTargets.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, null))));
+    }
+
+    void remind(NodeId machine) {
+        context.runOnContext(_ -> peers.connect(machine).onSuccess(peer -> exchange(peer, new DiskMessage.Reminder())));
+    }
+
+    /** Returns null if the machine has not replied in the time of a survey and its own. It blocks. */
+    @Nullable DiskMessage ask(NodeId machine, DiskMessage.Attachment question) {
+        return bus.await(Future.<DiskMessage>future(done -> context.runOnContext(_ -> peers.connect(machine)
+                .compose(peer -> exchange(peer, question))
+                .timeout(2 * PATIENCE_SECONDS, TimeUnit.SECONDS)
+                .otherwiseEmpty()
+                .onComplete(done))));
     }
 
     /** Asks the members that are not known to be off, which also brings the lists into step. It blocks. */
@@ -156,91 +187,166 @@ final class DiskReportCollector {
     }
 
     private Survey survey(Predicate<NodeId> whom) {
+        Replies replies = replies(whom);
+        var reports = new HashMap<NodeId, DiskReport>();
+        replies.byMachine.forEach((machine, reply) -> reports.put(machine, reply.report()));
+        return bus.await(bus.clusterState(false)).survey(replies.list).withReplies(reports);
+    }
+
+    /** All members' disks by their last reports, without a question to any. It blocks. */
+    List<MemberDisk> known() {
+        return disks(Map.of());
+    }
+
+    /** The same after a question to these. It blocks. */
+    List<MemberDisk> fresh(Predicate<NodeId> whom) {
+        return disks(replies(whom).byMachine);
+    }
+
+    /** The same, but only this machine and those that have replied to this very question count as on. It blocks. */
+    List<MemberDisk> confirmed(Predicate<NodeId> whom) {
+        Map<NodeId, DiskMessage> replies = replies(whom.or(book.machine()::equals)).byMachine;
+        return disks(replies).stream()
+                .map(disk -> replies.get(disk.id()) instanceof DiskMessage reply
+                        ? reply.of(disk.member(), MemberDisk.State.ON, 0)
+                        : disk.id().equals(book.machine())
+                                ? DiskMessage.NONE.of(disk.member(), MemberDisk.State.ON, 0)
+                                : disk.isOn() ? DiskMessage.NONE.of(disk.member(), MemberDisk.State.UNHEARD, 0) : disk)
+                .toList();
+    }
+
+    private List<MemberDisk> disks(Map<NodeId, DiskMessage> replies) {
+        SwarmPicture swarm = bus.await(bus.clusterState(false));
+        List<Member> members = book.roster().members();
+        Function<SwarmPicture.Presence, Set<NodeId>> with = presence -> members.stream()
+                .map(Member::id)
+                .filter(id -> swarm.presence(id) == presence)
+                .collect(Collectors.toSet());
+        Map<NodeId, Long> offSince = memory.offSince(
+                with.apply(SwarmPicture.Presence.OFF),
+                with.apply(SwarmPicture.Presence.ON),
+                book.clock().millis());
+        return members.stream()
+                .map(member -> {
+                    NodeId id = member.id();
+                    DiskMessage last = replies.getOrDefault(id, told.getOrDefault(id, DiskMessage.NONE));
+                    return swarm.presence(id) == SwarmPicture.Presence.OFF
+                            ? last.of(member, MemberDisk.State.OFF, offSince.getOrDefault(id, 0L))
+                            : last.of(member, hasTold(swarm, id) ? MemberDisk.State.ON : MemberDisk.State.UNHEARD, 0);
+                })
+                .toList();
+    }
+
+    private boolean hasTold(SwarmPicture swarm, NodeId machine) {
+        return swarm.machines().get(machine) instanceof SwarmPicture.Seen seen
+                && seen.presence() == SwarmPicture.Presence.ON
+                && seen.hasToldDisk()
+                && told.containsKey(machine);
+    }
+
+    private record Replies(ModelList list, Map<NodeId, DiskMessage> byMachine) {}
+
+    private Replies replies(Predicate<NodeId> whom) {
         while (true) {
             ModelList list = book.models().list();
-            var replies = new ConcurrentHashMap<NodeId, DiskReport>();
+            var replies = new ConcurrentHashMap<NodeId, DiskMessage>();
             bus.await(Future.<Void>future(
                     done -> context.runOnContext(_ -> call(whom, replies::put).onComplete(_ -> done.complete()))));
             if (list.equals(book.models().list())) { // A report from before a change would lack the new model.
-                return bus.await(bus.clusterState(false)).survey(list).withReplies(replies);
+                return new Replies(list, Map.copyOf(replies));
             }
         }
     }
 
-    private void tell(NodeId machine, DiskReport report) {
-        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, report, true));
-    }
-
     /** The cluster state says for whom it is worth waiting. */
-    private Future<?> call(Predicate<NodeId> whom, BiConsumer<NodeId, DiskReport> replied) {
+    private Future<?> call(Predicate<NodeId> whom, BiConsumer<NodeId, DiskMessage> replied) {
         var asked = new HashMap<NodeId, Future<?>>();
         for (NodeId id :
                 book.roster().members().stream().map(Member::id).filter(whom).toList()) {
-            asked.put(
-                    id,
-                    id.equals(book.machine())
-                            ? context.executeBlocking(this::ownReport, false)
-                            : peers.connect(id)
-                                    .compose(peer -> exchange(peer, false, report -> replied.accept(id, report)))
-                                    .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS));
+            Future<DiskMessage> reply = id.equals(book.machine())
+                    ? context.executeBlocking(this::lookAtOwn, false)
+                    : peers.connect(id)
+                            .compose(peer -> exchange(peer, null))
+                            .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS);
+            asked.put(id, reply.andThen(end -> {
+                if (end.succeeded()) {
+                    replied.accept(id, end.result());
+                }
+            }));
         }
+        LOG.debug("asking {} machines for their disks", asked.size());
         return bus.clusterState(true).compose(swarm -> {
             asked.keySet().removeIf(id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
             return Future.join(List.copyOf(asked.values()));
         });
     }
 
-    private Future<Void> exchange(PeerConnection peer, boolean isSecond, Consumer<DiskReport> replied) {
+    /** Gives the peer's reply. */
+    private Future<DiskMessage> exchange(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) {
         if (!peer.has(Feature.MODELS)) {
             if (peer.role() != Role.CLIENT) {
-                tell(peer.id(), DiskReport.NONE);
+                tell(peer.id(), DiskMessage.NONE);
             }
-            return Future.succeededFuture();
+            return Future.succeededFuture(DiskMessage.NONE);
         }
-        return context.executeBlocking(() -> news(peer, isSecond), false)
-                .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
-                .compose(answer -> context.executeBlocking(() -> take(peer, answer, replied), false))
-                .compose(differs -> differs && !isSecond
+        return exchangeOnce(peer, false, attachment)
+                .compose(answer -> answer.differs
                         ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id())
-                                .transform(_ -> exchange(peer, true, replied))
-                        : Future.<Void>succeededFuture())
+                                .transform(_ -> exchangeOnce(peer, true, attachment))
+                        : Future.succeededFuture(answer))
+                .map(Taken::message)
                 .onFailure(failure -> LOG.debug("no models from {}: {}", peer, failure.getMessage()));
     }
 
-    /** The report is made first, so that a pull that it lacks is in the list. */
-    private Frame.Models news(PeerConnection peer, boolean differs) throws Exception {
-        return older.models(peer, ownReport(), differs);
+    private Future<Taken> exchangeOnce(
+            PeerConnection peer, boolean isSecond, DiskMessage.@Nullable Attachment attachment) {
+        return context.executeBlocking(() -> news(peer, isSecond, attachment), false)
+                .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
+                .compose(answer -> context.executeBlocking(() -> take(peer, answer), false));
     }
 
-    /** Returns whether the peer's list still differs. */
-    private boolean take(PeerConnection peer, Frame frame, Consumer<DiskReport> taken) {
+    /** The report is made first, so that a pull that it lacks is in the list. */
+    private Frame.Models news(PeerConnection peer, boolean differs, DiskMessage.@Nullable Attachment attachment)
+            throws Exception {
+        return older.models(peer, lookAtOwn().with(attachment), differs);
+    }
+
+    /** @param message {@link DiskMessage#NONE} unless it is from a member. @param differs whether the peer's list still differs */
+    private record Taken(DiskMessage message, boolean differs) {}
+
+    private Taken take(PeerConnection peer, Frame frame) {
         if (!(frame instanceof Frame.Models news)) {
             throw new MalformedException("frame " + frame.type() + " tells no models");
         }
         boolean differs = older.hear(peer, news);
-        if (book.roster().member(peer.id()).isPresent()) {
-            taken.accept(note(peer.id(), DiskReport.parse(Frame.copy(news.disk()))));
+        if (book.roster().member(peer.id()).isEmpty()) {
+            return new Taken(DiskMessage.NONE, differs);
         }
-        return differs;
+        DiskMessage message = DiskMessage.parse(Frame.copy(news.disk()));
+        DiskMessage before = told.getOrDefault(peer.id(), DiskMessage.NONE);
+        note(peer.id(), message.lasting());
+        if (!before.report().held().equals(message.report().held())
+                || !Objects.equals(before.intent(), message.lasting().intent())) {
+            listener.heardNews();
+        }
+        return new Taken(message, differs);
     }
 
-    /** One at a time, or a slow report from before a pull would replace one from after it. */
-    private synchronized DiskReport ownReport() throws Exception {
-        return note(book.machine(), own.call());
+    /** One at a time, or a slow report from before a pull would replace one from after it. It blocks. */
+    synchronized DiskMessage lookAtOwn() throws Exception {
+        DiskMessage now = own.call();
+        note(book.machine(), now.lasting());
+        return now;
     }
 
     /** It blocks. */
-    private DiskReport note(NodeId machine, DiskReport report) {
-        tell(machine, report);
-        if (report.held().stream().allMatch(file -> file.owedBytes() == 0)) {
-            String id = machine.toHex();
-            heard.replace(
-                    each -> each.machine.equals(id),
-                    new Heard(
-                            id,
-                            Base64.getEncoder()
-                                    .encodeToString(new DiskReport(0, 0, report.held(), List.of()).toBytes())));
-        }
-        return report;
+    private void note(NodeId machine, DiskMessage message) {
+        tell(machine, message);
+        memory.note(machine, message);
+    }
+
+    private void tell(NodeId machine, DiskMessage message) {
+        told.put(machine, message);
+        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, message.report(), true));
     }
 }

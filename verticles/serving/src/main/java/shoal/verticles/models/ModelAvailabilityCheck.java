@@ -4,9 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
@@ -20,7 +18,6 @@ import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.hub.RemoteGgufReader;
 import shoal.verticles.parts.RequiredPieces;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -28,8 +25,6 @@ import shoal.verticles.store.StoredFile;
 
 /** Checks whether the files of a model that requests wait for can be fetched. It is thread-safe, and blocks. */
 final class ModelAvailabilityCheck {
-    private static final Duration HUB_PATIENCE = Duration.ofSeconds(3);
-
     /** The hub is asked again after this time without a new piece. */
     private static final long FRESH_NANOS = Duration.ofSeconds(2).toNanos();
 
@@ -114,26 +109,11 @@ final class ModelAvailabilityCheck {
         if (pieces > last.pieces && now - last.nanos < BUSY_NANOS) {
             last = new Probe(now, pieces, now + BUSY_NANOS, "");
         } else if (now - last.nanos >= FRESH_NANOS && host.book().right().includes(Right.COMPUTE)) {
-            String trouble =
-                    askHub(files, now - last.busyUntilNanos < 0 ? "" : "it does not answer. Check the network.");
+            String trouble = HubProbe.trouble(
+                    host, files, now - last.busyUntilNanos < 0 ? "" : "it does not answer. Check the network.");
             last = new Probe(System.nanoTime(), pieces, last.busyUntilNanos, trouble);
         }
         probes.put(files.root(), last);
         return last.trouble;
-    }
-
-    private String askHub(ModelFiles files, String ifLate) {
-        var trouble = new CompletableFuture<String>();
-        Thread.ofVirtual().name("hub-probe").start(() -> {
-            try (var remote =
-                    new RemoteGgufReader(host.variables(), files.origins().subList(0, 1), _ -> {}, _ -> {})) {
-                remote.read(remote.size() - 1, 1);
-                trouble.complete("");
-            } catch (IOException | RuntimeException failure) {
-                trouble.complete(ModelsContext.reason(failure));
-            }
-        });
-        return trouble.completeOnTimeout(ifLate, HUB_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
-                .join();
     }
 }

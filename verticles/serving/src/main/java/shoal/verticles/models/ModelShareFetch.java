@@ -82,9 +82,9 @@ final class ModelShareFetch {
     }
 
     /** One attempt, which blocks. Returns whether all is here. @param isKept whether the model stays loaded */
-    boolean bring(boolean isKept) {
+    boolean bring(boolean isKept, boolean isMirror) {
         try {
-            fetchAll(isKept);
+            fetchAll(isKept, isMirror);
             return true;
         } catch (IOException | RuntimeException | Error failure) {
             trouble = owedBytes > 0 ? ModelsContext.reason(failure) : "";
@@ -109,7 +109,7 @@ final class ModelShareFetch {
         host.store().release(files.root(), USER);
     }
 
-    private void fetchAll(boolean isKept) throws IOException {
+    private void fetchAll(boolean isKept, boolean isMirror) throws IOException {
         trouble = "";
         if (!host.disk().hasWhole(files.root())
                 && !files.origins().isEmpty()
@@ -127,12 +127,13 @@ final class ModelShareFetch {
             }
         }
         for (Frame.FileEntry file : files.all()) {
-            // A copy of a model that need not stay loaded is a convenience, and leaves half of the room to what is
-            // needed.
+            // The room may have shrunk since the plan, and only a model that stays loaded may evict other files.
             if (!ended
-                    && host.book().models().isMirroredHere()
+                    && isMirror
                     && !host.disk().hasWhole(file.piecesRoot())
-                    && (isKept || file.size() <= host.disk().room() / 2)) {
+                    && (isKept
+                            || file.size() - host.store().ownBytes(file.piecesRoot())
+                                    <= host.disk().room())) {
                 fetch(TransferMessage.FetchFile.copy(file, host.book().right() == Right.FILES));
             }
         }

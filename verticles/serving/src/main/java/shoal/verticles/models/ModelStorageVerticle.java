@@ -10,9 +10,12 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.internal.models.DiskIntent;
+import shoal.codec.internal.models.DiskMessage;
 import shoal.codec.models.Delivery;
 import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.ModelFiles;
@@ -41,11 +44,14 @@ public final class ModelStorageVerticle extends VerticleBase {
     private final Set<String> origins;
     private final LayerPrefetcher deliveries;
     private final LongSupplier memoryBytes;
+    private final OwnDiskIntent intent;
 
     private Runnable stopListening = () -> {};
     private DiskReportCollector disks;
     private PullDriver pulls;
     private DiskReconcilerDriver keeper;
+    private SharedDiskSurvey shared;
+    private MirrorDriver mirrors;
     private volatile boolean stopped;
 
     /** It reads the machine's notes, and so blocks. */
@@ -67,21 +73,35 @@ public final class ModelStorageVerticle extends VerticleBase {
         origins = profile.api().allowedPullOrigins();
         deliveries = new LayerPrefetcher(host, peers);
         this.memoryBytes = memoryBytes;
+        intent = new OwnDiskIntent(book.models());
     }
 
     @Override
     public Future<?> start() {
         return vertx.executeBlocking(
                         () -> {
-                            disks = new DiskReportCollector(
-                                    context, peers, bus, book, () -> keeper.report(memoryBytes.getAsLong()));
+                            disks = new DiskReportCollector(context, peers, bus, book, this::ownDisk);
+                            shared = new SharedDiskSurvey(host, disks);
                             pulls = new PullDriver(host, disks, origins);
                             return true;
                         },
                         false)
-                .onSuccess(_ -> keeper = new DiskReconcilerDriver(context, host, pulls, this::addToList))
+                .onSuccess(_ -> {
+                    keeper = new DiskReconcilerDriver(context, host, pulls, this::addToList);
+                    mirrors = new MirrorDriver(context, host, disks, shared, intent, keeper::mirror);
+                })
+                .compose(_ -> vertx.executeBlocking(
+                        Executors.callable(
+                                () -> host.store().guardWith(new LastCopyGuard(host, disks, shared, intent))),
+                        false))
                 .compose(_ -> vertx.executeBlocking(Executors.callable(() -> pulls.resume(deliveries)), false))
                 .onSuccess(_ -> listen());
+    }
+
+    /** The intent is read first. Otherwise a file could be reported that was deleted, and its intent ended, in between. */
+    private DiskMessage ownDisk() throws IOException {
+        DiskIntent now = intent.now();
+        return new DiskMessage(keeper.report(memoryBytes.getAsLong()), now, null);
     }
 
     private void listen() {
@@ -101,10 +121,10 @@ public final class ModelStorageVerticle extends VerticleBase {
                 }));
         bus.answerLocally(
                 BusAddresses.LIST_MODELS,
-                couldChange -> onThread(() -> ModelListing.json(
+                wish -> onThread(() -> ModelListing.json(
                         book.models(),
-                        disks.survey(),
-                        couldChange && book.right().includes(ModelList.TO_CHANGE))));
+                        wish.isFresh() ? disks.survey() : shared.recent().survey(),
+                        wish.couldChange() && book.right().includes(ModelList.TO_CHANGE))));
         bus.answerLocally(
                 BusAddresses.DISK_LIMITS,
                 root -> DiskKeeper.newest(host.list().listed()).get(root) instanceof ModelFiles files
@@ -117,8 +137,8 @@ public final class ModelStorageVerticle extends VerticleBase {
         bus.answerLocally(BusAddresses.SUPPLY, file -> onThread(() -> supplies.of(file)));
         bus.answerLocally(
                 BusAddresses.COPIES,
-                all -> onThread(() -> ModelReplicationReport.of(
-                        book.models(), all ? disks.survey() : disks.surveyUntil(this::isSafe))));
+                isFresh -> onThread(() -> ModelReplicationReport.of(
+                        book.models(), isFresh ? host.plan(disks.fresh(_ -> true)) : shared.recent())));
         bus.listen(BusAddresses.FILE_GONE, _ -> {
             keeper.fileChanged();
             changed(true);
@@ -128,25 +148,40 @@ public final class ModelStorageVerticle extends VerticleBase {
             if (peer.id().equals(book.owner()) && peer.role() == Role.RENDEZVOUS) {
                 keeper.stir(false);
             }
+            mirrors.disksChanged();
+        });
+        peers.onPeerLost(peer -> {
+            if (peer.role() != Role.CLIENT) {
+                mirrors.machinesChanged();
+            }
         });
         stopListening = book.models().onChange(() -> {
             disks.spreadIfListChanged();
             keeper.stir(true);
+            mirrors.disksChanged();
         });
-        disks.start();
-        keeper.stir(false);
-    }
+        disks.start(new DiskReportCollector.Listener() {
+            @Override
+            public void heardNews() {
+                mirrors.disksChanged();
+            }
 
-    private boolean isSafe(Survey some) {
-        return ModelReplicationReport.of(book.models(), some).stream()
-                .allMatch(model -> model.whole()
-                        && model.lostWith().isEmpty()
-                        && model.trouble().isEmpty());
+            @Override
+            public DiskMessage.@Nullable Attachment answer(DiskMessage.Attachment question) {
+                if (question instanceof DiskMessage.Reminder) {
+                    mirrors.reminded();
+                }
+                return question instanceof DiskMessage.AskSurvey wish ? shared.answer(wish) : null;
+            }
+        });
+        keeper.stir(false);
+        mirrors.machinesChanged();
     }
 
     private void changed(boolean doubts) {
         disks.spread();
         keeper.stir(doubts);
+        mirrors.disksChanged();
     }
 
     private boolean addToList() throws IOException {
@@ -190,6 +225,7 @@ public final class ModelStorageVerticle extends VerticleBase {
         stopListening.run();
         pulls.stop();
         keeper.stop();
+        mirrors.stop();
         return Future.succeededFuture();
     }
 }

@@ -3,10 +3,16 @@ package shoal.verticles.models;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CancellationException;
+import java.util.function.Predicate;
 import shoal.codec.base.Bounds;
+import shoal.codec.internal.models.CopyPlan;
+import shoal.codec.internal.models.MemberDisk;
+import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Variable;
@@ -30,6 +36,19 @@ record ModelsContext(
 
     ModelList list() {
         return book.models().list();
+    }
+
+    /** The files of the models that stay loaded. */
+    Set<String> kept() {
+        return Set.copyOf(book.roster().charter().models());
+    }
+
+    CopyPlan plan(List<MemberDisk> disks) {
+        return plan(disks, CopyPlan::hasOrigin);
+    }
+
+    CopyPlan plan(List<MemberDisk> disks, Predicate<ModelFiles> canFetchAgain) {
+        return new CopyPlan(list(), kept(), disks, canFetchAgain, book.clock().millis());
     }
 
     /** Such a thread is never interrupted, since that would close the store's files. It looks at a flag between its steps. */

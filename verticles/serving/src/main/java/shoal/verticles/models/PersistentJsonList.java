@@ -41,8 +41,11 @@ final class PersistentJsonList<T> {
 
     /** @param note null to remove those that match */
     synchronized void replace(Predicate<T> matches, @Nullable T note) {
-        List<T> next = Stream.concat(all.stream().filter(matches.negate()), Stream.ofNullable(note))
-                .toList();
+        set(Stream.concat(all.stream().filter(matches.negate()), Stream.ofNullable(note))
+                .toList());
+    }
+
+    synchronized void set(List<T> next) {
         if (Set.copyOf(next).equals(Set.copyOf(all))) {
             return;
         }

@@ -96,7 +96,9 @@ public record SwarmSwitchMigration(Path store) {
 
     private boolean withdraw() throws IOException {
         Files.deleteIfExists(note("pulls.json"));
-        Files.deleteIfExists(note("disks.json"));
+        for (String ofOldSwarm : List.of(DiskMemory.REPORTS, DiskMemory.ABSENCES, OwnDiskIntent.FILE)) {
+            Files.deleteIfExists(note(ofOldSwarm));
+        }
         if (!hasHistory()) {
             return false;
         }

@@ -18,6 +18,7 @@ import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ModelChangeRequest;
+import shoal.verticles.bus.ModelListRequest;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.progress.Progress;
@@ -49,11 +50,19 @@ public record ModelAdminRoutes(
             throw ApiException.notFound(Modelfile.NO_FILES);
         });
         router.get("/v1/shoal/models")
-                .handler(request -> ask(BusAddresses.LIST_MODELS, rights.is(RoutePermissions.Caller.MANAGER, request))
+                .handler(request -> ask(
+                                BusAddresses.LIST_MODELS,
+                                new ModelListRequest(
+                                        rights.is(RoutePermissions.Caller.MANAGER, request), !isFromPage(request)))
                         .onFailure(request::fail)
                         .onSuccess(json -> request.response()
                                 .putHeader("Content-Type", "application/json")
                                 .end(json)));
+    }
+
+    /** A page asks every few seconds, so it shares a survey. A command or a program acts on the answer, and gets a new one. */
+    private static boolean isFromPage(RoutingContext request) {
+        return request.queryParam("recent").contains("true");
     }
 
     private Handler<RoutingContext> changing(BiFunction<RoutingContext, ObjectNode, Future<?>> change) {

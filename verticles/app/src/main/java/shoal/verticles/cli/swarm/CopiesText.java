@@ -4,14 +4,14 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.machine.LastCopies;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.models.ModelReplicationReport;
-import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
 /** Tells in a terminal which models would survive the loss of which machine. */
@@ -24,7 +24,9 @@ final class CopiesText {
         for (Reply.Copies model : status.copies()) {
             List<String> copies = model.machines().stream()
                     .sorted(Comparator.comparing(copy -> sumsUp ? -copy.percent() : 0))
-                    .map(copy -> copy.machine() + (copy.percent() < 100 ? " " + copy.percent() + " %" : ""))
+                    .map(copy -> copy.machine()
+                            + (copy.percent() < 100 ? " " + copy.percent() + " %" : "")
+                            + (copy.off() ? " (off)" : ""))
                     .toList();
             rows.add(List.of(
                     model.model(),
@@ -44,6 +46,13 @@ final class CopiesText {
         if (!model.whole()) {
             return "(incomplete)";
         }
+        List<String> needed = model.machines().stream()
+                .filter(copy -> copy.off() && model.lostWith().contains(copy.machine()))
+                .map(Reply.Copy::machine)
+                .toList();
+        if (!needed.isEmpty()) {
+            return "(needs " + MembersText.some(needed) + ")";
+        }
         return model.lostWith().isEmpty()
                 ? "any machine"
                 : model.lostWith().size() == roster.members().size()
@@ -51,9 +60,10 @@ final class CopiesText {
                         : "any but " + String.join(", ", model.lostWith());
     }
 
-    /** To follow a mirror's role: how far its least complete copy is, unless all are whole. */
+    /** To follow a member's role: how far the least complete copy is of those that it mirrors, unless all are whole. */
     static String progress(List<Reply.Copies> models, String machine) {
         int least = models.stream()
+                .filter(model -> model.mirrors().contains(machine))
                 .mapToInt(model -> model.machines().stream()
                         .filter(copy -> copy.machine().equals(machine))
                         .mapToInt(Reply.Copy::percent)
@@ -70,18 +80,20 @@ final class CopiesText {
      */
     static void confirmLoss(Environment environment, MachineStore machine, String member, boolean yes, String question)
             throws IOException {
-        List<String> lost = (machine.isRunning()
-                        ? machine.give(new Order.Members()).copies()
-                        : ModelReplicationReport.remembered(machine.book()))
-                .stream()
-                        .filter(model -> model.lostWith().contains(member))
-                        .map(Reply.Copies::model)
-                        .toList();
+        List<Reply.Copies> lost = LastCopies.on(machine, member);
         if (!lost.isEmpty()) {
-            Terminal.noteWrapped(
+            var byOthers = new TreeMap<String, List<String>>();
+            for (Reply.Copies model : lost) {
+                byOthers.computeIfAbsent(LastCopies.uncounted(machine, member, model), _ -> new ArrayList<>())
+                        .add(model.model());
+            }
+            byOthers.forEach((others, models) -> Terminal.noteWrapped(
                     environment,
-                    ErrorLine.printable("Without " + member + " the swarm has no whole copy of "
-                            + String.join(", ", lost) + ". shoal status shows how far the other copies are."));
+                    ErrorLine.printable("Without " + member + " the swarm " + (others.isEmpty() ? "has" : "may have")
+                            + " no whole copy of " + String.join(", ", models)
+                            + (others.isEmpty()
+                                    ? ". shoal status shows how far the other copies are."
+                                    : ": " + others))));
             if (!yes && environment.isInteractive() && !Terminal.confirms(environment, question)) {
                 throw new IOException("nothing has changed.");
             }

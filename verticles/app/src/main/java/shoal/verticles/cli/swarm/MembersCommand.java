@@ -49,8 +49,7 @@ public final class MembersCommand implements Callable<Integer> {
                                         models,
                                         status == null
                                                 ? ModelReplicationReport.remembered(found.book())
-                                                : status.copies(),
-                                        MembersText.mirrors(found.book().roster()))
+                                                : status.copies())
                                 + MembersText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;
     }

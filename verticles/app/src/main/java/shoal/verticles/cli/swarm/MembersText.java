@@ -3,12 +3,9 @@ package shoal.verticles.cli.swarm;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.member.Member;
-import shoal.codec.member.Roster;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
@@ -29,22 +26,14 @@ final class MembersText {
                 : String.join(", ", names.subList(0, MOST_NAMED)) + " and " + (names.size() - MOST_NAMED) + " more";
     }
 
-    /** The names of the members that copy all models. */
-    static Set<String> mirrors(Roster roster) {
-        return roster.members().stream()
-                .filter(member -> ControlPlane.isMirror(roster, member.id()))
-                .map(Member::name)
-                .collect(Collectors.toSet());
-    }
-
-    static String table(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies, Set<String> mirrors) {
-        return Columns.of(rows(roster, models, copies, mirrors));
+    static String table(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {
+        return Columns.of(rows(roster, models, copies));
     }
 
     /** One row for all members that differ only in name and id. */
-    static String summary(Reply.Status status, Set<String> mirrors) {
+    static String summary(Reply.Status status) {
         var alike = new LinkedHashMap<List<String>, List<String>>();
-        for (List<String> row : rows(status.roster(), status.models(), status.copies(), mirrors)) {
+        for (List<String> row : rows(status.roster(), status.models(), status.copies())) {
             alike.computeIfAbsent(row.subList(2, row.size()), _ -> new ArrayList<>())
                     .add(row.getFirst());
         }
@@ -54,8 +43,7 @@ final class MembersText {
                 .toList());
     }
 
-    private static List<List<String>> rows(
-            Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies, Set<String> mirrors) {
+    private static List<List<String>> rows(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {
         var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
         List<String> coordinating = models.stream()
                 .map(model -> model.at("/coordinator/name").asString(""))
@@ -71,9 +59,7 @@ final class MembersText {
                     member.id().substring(0, 8),
                     (role.equals("standby") && coordinating.contains(member.name()) ? "coordinator" : role)
                             + (member.administrator() && !role.equals("owner") ? ", admin" : "")
-                            + (role.equals("standby") && mirrors.contains(member.name()) && isCopyKnown
-                                    ? CopiesText.progress(copies, member.name())
-                                    : ""),
+                            + (isCopyKnown ? CopiesText.progress(copies, member.name()) : ""),
                     member.name().equals(roster.machine()) ? "this machine" : presence,
                     member.version().isEmpty() ? "unknown" : member.version()));
         }

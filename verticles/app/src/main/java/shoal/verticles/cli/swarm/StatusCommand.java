@@ -53,11 +53,7 @@ public final class StatusCommand implements Callable<Integer> {
                 Reply.Status status = orders.give(new Order.Status());
                 String text = json
                         ? OrderCodec.json(status).toString()
-                        : StatusText.of(
-                                status,
-                                MembersText.mirrors(found.book().roster()),
-                                details,
-                                TerminalSize.now(environment));
+                        : StatusText.of(status, details, TerminalSize.now(environment));
                 if (!text.equals(shown)) {
                     boolean redraws = watch && !json && TerminalSize.isTerminal(environment);
                     Terminal.control(

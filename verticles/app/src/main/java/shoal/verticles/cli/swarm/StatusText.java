@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -16,6 +15,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.models.MirrorCandidates;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -47,7 +47,7 @@ final class StatusText {
     static String duty(Roster roster, NodeId machine, Right right) {
         return switch (right) {
             case COORDINATE ->
-                ControlPlane.isMirror(roster, machine)
+                new MirrorCandidates(roster.members()).firstChoice().contains(machine)
                         ? "computes, and copies the models to stand by"
                         : "computes and can take over as coordinator";
             case COMPUTE -> "computes when it is given layers";
@@ -56,8 +56,7 @@ final class StatusText {
         };
     }
 
-    /** @param mirrors as {@link MembersText#mirrors} */
-    static String of(Reply.Status status, Set<String> mirrors, boolean details, TerminalSize size) {
+    static String of(Reply.Status status, boolean details, TerminalSize size) {
         boolean sumsUp = !details && status.roster().members().size() > ControlPlane.SMALL_SWARM;
         var parts = new ArrayList<String>();
         parts.add(ErrorLine.printable("\"" + status.roster().swarm() + "\""
@@ -77,8 +76,8 @@ final class StatusText {
         }
         parts.add(
                 sumsUp
-                        ? MembersText.summary(status, mirrors)
-                        : MembersText.table(status.roster(), status.models(), status.copies(), mirrors));
+                        ? MembersText.summary(status)
+                        : MembersText.table(status.roster(), status.models(), status.copies()));
         parts.add(CopiesText.table(status, sumsUp));
         parts.add(
                 details

@@ -1,0 +1,202 @@
+package shoal.codec.internal.models;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Backoff;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.Machine;
+import shoal.codec.base.NodeId;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
+
+/**
+ * Makes one machine follow the {@link CopyPlan}: it takes up the copies that the plan gives it, and deletes those that others have taken
+ * over. A machine that knows all disks also reminds the others of theirs, so the members of a large swarm need not look by themselves.
+ */
+public final class MirrorController implements Machine<MirrorController.Input, MirrorController.Effect> {
+    /** News comes in bursts, such as all members' reports after a pull. */
+    private static final long GATHER_NANOS = Duration.ofMillis(100).toNanos();
+
+    /** A mirror is replaced at most so long after {@link CopyPlan#REPLACE_AFTER}. */
+    public static final Duration REST = Duration.ofMinutes(10);
+
+    private static final Backoff RETRIES = Backoff.of(Duration.ofSeconds(1), REST);
+
+    public sealed interface Input {
+        /** A disk, a machine's presence, the roster or the list has changed. */
+        record Stirred() implements Input {}
+
+        /**
+         * @param plan null if this machine has no part in it
+         * @param knowsAll whether the members report to this machine
+         */
+        record Planned(@Nullable CopyPlan plan, boolean knowsAll) implements Input {}
+
+        /** @param isGone false if the copy is still in use, or still needed */
+        record Dropped(Hash256 weights, boolean isGone) implements Input {}
+
+        record Tick() implements Input {}
+    }
+
+    public sealed interface Effect {
+        record Plan() implements Effect {}
+
+        /**
+         * @param duties the weights of the models to copy from now on
+         * @param mirrored as {@link DiskIntent#mirrored}. Store them, and tell the others
+         */
+        record Mirror(Set<Hash256> duties, Set<Hash256> mirrored) implements Effect {}
+
+        /**
+         * Evict the copy of a model that others mirror now. The plan may be old, so this asks first, as each eviction does.
+         *
+         * @param surplus the weights, and the projector unless another duty has it. Each member that computes keeps the overlays
+         */
+        record Drop(ModelFiles files, List<Frame.FileEntry> surplus) implements Effect {}
+
+        /** Exchange reports with a machine, and have it look at the plan. */
+        record Remind(NodeId machine) implements Effect {}
+    }
+
+    private final NodeId self;
+    private final List<Effect> effects = new ArrayList<>();
+    private final Map<Hash256, Surplus> dropping = new HashMap<>();
+    private Set<Hash256> duties = Set.of();
+    private Set<Hash256> mirrored;
+    private long dueNanos = Long.MAX_VALUE;
+    private int attempts;
+    private boolean isPlanning;
+
+    /** The duties that other machines have not taken up. Two machines that disagree remind each other ever less often. */
+    private Map<NodeId, Set<Hash256>> behind = Map.of();
+
+    private long remindNanos;
+    private int reminders;
+
+    /** A copy that could not be deleted is tried ever less often, whatever other news comes. */
+    private record Surplus(int failures, long retryNanos) {}
+
+    /** @param mirrored as this machine has stored them */
+    public MirrorController(NodeId self, Set<Hash256> mirrored) {
+        this.self = self;
+        this.mirrored = Set.copyOf(mirrored);
+    }
+
+    @Override
+    public List<Effect> handle(Input input, long nowNanos) {
+        effects.clear();
+        switch (input) {
+            case Input.Stirred() -> {
+                attempts = 0;
+                dueNanos = Math.min(dueNanos, nowNanos + GATHER_NANOS);
+            }
+            case Input.Planned(CopyPlan plan, boolean knowsAll) -> {
+                isPlanning = false;
+                if (plan != null) {
+                    follow(plan, knowsAll, nowNanos);
+                }
+            }
+            case Input.Dropped(Hash256 weights, boolean isGone) -> {
+                int failures = dropping.remove(weights) instanceof Surplus last ? last.failures : 0;
+                if (!isGone) {
+                    dropping.put(weights, new Surplus(failures + 1, nowNanos + RETRIES.nanos(failures)));
+                } else {
+                    var rest = new HashSet<>(mirrored);
+                    rest.remove(weights);
+                    take(duties, rest);
+                }
+            }
+            case Input.Tick() -> {}
+        }
+        if (!isPlanning && nowNanos >= dueNanos) {
+            isPlanning = true;
+            dueNanos = Long.MAX_VALUE;
+            effects.add(new Effect.Plan());
+        }
+        return effects;
+    }
+
+    @Override
+    public long deadlineNanos() {
+        return isPlanning ? Long.MAX_VALUE : dueNanos;
+    }
+
+    private void follow(CopyPlan plan, boolean knowsAll, long nowNanos) {
+        var stillListed = new HashSet<>(mirrored);
+        stillListed.removeIf(weights -> plan.model(weights).isEmpty());
+        take(plan.dutiesOf(self), stillListed);
+        for (Hash256 weights : mirrored.stream().sorted().toList()) {
+            ModelFiles files = plan.model(weights).orElseThrow();
+            Surplus last = dropping.getOrDefault(weights, new Surplus(0, nowNanos));
+            if (nowNanos >= last.retryNanos && plan.isRelieved(self, files)) {
+                dropping.put(weights, new Surplus(last.failures, Long.MAX_VALUE));
+                effects.add(new Effect.Drop(files, surplus(plan, files)));
+            }
+        }
+        if (knowsAll) {
+            remind(plan, nowNanos);
+        }
+        boolean isSettled = mirrored.equals(duties) && (!knowsAll || behind.isEmpty());
+        if (!isSettled || knowsAll) {
+            dueNanos = Math.min(dueNanos, nowNanos + (isSettled ? REST.toNanos() : RETRIES.nanos(attempts++)));
+        }
+    }
+
+    private List<Frame.FileEntry> surplus(CopyPlan plan, ModelFiles files) {
+        Set<Hash256> needed = duties.stream()
+                .flatMap(weights -> plan.model(weights).stream())
+                .flatMap(other -> other.all().stream())
+                .map(Frame.FileEntry::piecesRoot)
+                .collect(Collectors.toSet());
+        return files.with(Overlays.NONE).all().stream()
+                .filter(file -> !needed.contains(file.piecesRoot()))
+                .toList();
+    }
+
+    private void take(Set<Hash256> nextDuties, Set<Hash256> noted) {
+        var all = new HashSet<>(noted);
+        all.addAll(nextDuties);
+        if (!nextDuties.equals(duties) || !all.equals(mirrored)) {
+            duties = Set.copyOf(nextDuties);
+            mirrored = Set.copyOf(all);
+            effects.add(new Effect.Mirror(duties, mirrored));
+        }
+    }
+
+    /** A mirror that has not told of its disk is called too, since its reply may show that it cannot do the job. */
+    private void remind(CopyPlan plan, long nowNanos) {
+        var now = new HashMap<NodeId, Set<Hash256>>();
+        var late = new ArrayList<NodeId>();
+        for (MemberDisk disk : plan.disks()) {
+            Set<Hash256> due = plan.dutiesOf(disk.id());
+            boolean follows = disk.isOn()
+                    ? !(disk.intent() instanceof DiskIntent intent)
+                            || intent.mirrored().containsAll(due)
+                                    && intent.mirrored().stream()
+                                            .flatMap(weights -> plan.model(weights).stream())
+                                            .noneMatch(files -> plan.isRelieved(disk.id(), files))
+                    : due.isEmpty() || disk.state() == MemberDisk.State.OFF;
+            if (!follows && !disk.id().equals(self)) {
+                now.put(disk.id(), due);
+                late.add(disk.id());
+            }
+        }
+        if (!behind.entrySet().containsAll(now.entrySet())) {
+            reminders = 0;
+            remindNanos = nowNanos;
+        }
+        behind = now;
+        if (nowNanos >= remindNanos) {
+            remindNanos = nowNanos + RETRIES.nanos(reminders++);
+            late.forEach(machine -> effects.add(new Effect.Remind(machine)));
+        }
+    }
+}

@@ -1,0 +1,138 @@
+package shoal.verticles.models;
+
+import io.vertx.core.Context;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.Executors;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.models.MirrorController;
+import shoal.codec.internal.models.MirrorController.Effect;
+import shoal.codec.internal.models.MirrorController.Input;
+import shoal.codec.models.ModelFiles;
+import shoal.codec.wire.Frame;
+import shoal.codec.wire.Right;
+import shoal.verticles.driver.StateMachineDriver;
+
+/** Drives the {@link MirrorController}. Its looks and deletions run on threads that end with their work. Any thread may call it. */
+final class MirrorDriver {
+    private static final Logger LOG = LoggerFactory.getLogger(MirrorDriver.class);
+
+    private final Context context;
+    private final ModelsContext host;
+    private final DiskReportCollector disks;
+    private final SharedDiskSurvey shared;
+    private final OwnDiskIntent intent;
+    private final Consumer<Set<Hash256>> duties;
+    private final StateMachineDriver<Input, Effect> driver;
+    private volatile boolean knowsAll;
+    private volatile boolean isReminded;
+
+    /** Make it on the verticle's context. @param duties hears there of the weights to copy from now on */
+    MirrorDriver(
+            Context context,
+            ModelsContext host,
+            DiskReportCollector disks,
+            SharedDiskSurvey shared,
+            OwnDiskIntent intent,
+            Consumer<Set<Hash256>> duties) {
+        this.context = context;
+        this.host = host;
+        this.disks = disks;
+        this.shared = shared;
+        this.intent = intent;
+        this.duties = duties;
+        driver = new StateMachineDriver<>(
+                context.owner(),
+                new MirrorController(host.book().machine(), intent.now().mirrored()),
+                new Input.Tick(),
+                this::carryOut);
+    }
+
+    /** This machine has started or another has gone, so this one may keep the survey now. */
+    void machinesChanged() {
+        driver.feed(new Input.Stirred());
+    }
+
+    /** A disk, the list or the roster has changed. Most members of a large swarm wait to be reminded instead. */
+    void disksChanged() {
+        if (knowsAll || hasCopies()) {
+            driver.feed(new Input.Stirred());
+        }
+    }
+
+    void reminded() {
+        isReminded = true;
+        driver.feed(new Input.Stirred());
+    }
+
+    private boolean hasCopies() {
+        return host.book().right() == Right.FILES || !intent.now().mirrored().isEmpty();
+    }
+
+    private void carryOut(Effect effect) {
+        switch (effect) {
+            case Effect.Plan() -> work(this::plan, new Input.Planned(null, false));
+            case Effect.Mirror(Set<Hash256> due, Set<Hash256> mirrored) -> {
+                duties.accept(due);
+                context.executeBlocking(Executors.callable(() -> intent.mirror(mirrored)))
+                        .onComplete(_ -> disks.spread());
+            }
+            case Effect.Drop(ModelFiles files, List<Frame.FileEntry> surplus) ->
+                work(
+                        () -> new Input.Dropped(files.root(), drop(files, surplus)),
+                        new Input.Dropped(files.root(), false));
+            case Effect.Remind(NodeId machine) -> disks.remind(machine);
+        }
+    }
+
+    private void work(Callable<Input> task, Input ifFailed) {
+        Thread.ofVirtual().name("model-mirrors").start(() -> {
+            Input result = ifFailed;
+            try {
+                result = task.call();
+            } catch (CancellationException ended) {
+                return; // The machine has ended.
+            } catch (Exception failure) {
+                LOG.debug("the models' copies are not in order yet: {}", ModelsContext.reason(failure));
+            }
+            driver.feed(result);
+        });
+    }
+
+    private Input plan() throws Exception {
+        boolean wasReminded = isReminded;
+        isReminded = false;
+        knowsAll = shared.isKeptHere();
+        if (!knowsAll && !wasReminded && !hasCopies()) {
+            return new Input.Planned(null, false);
+        }
+        disks.lookAtOwn();
+        return new Input.Planned(shared.known(), knowsAll);
+    }
+
+    private boolean drop(ModelFiles files, List<Frame.FileEntry> surplus) throws IOException {
+        boolean hadIt = host.store().ownBytes(files.root()) > 0;
+        for (Frame.FileEntry file : surplus) {
+            if (!host.store().evict(file.piecesRoot())) {
+                return false;
+            }
+        }
+        if (hadIt && host.store().ownBytes(files.root()) == 0) {
+            LOG.info(
+                    "{} is deleted here, since other machines mirror it",
+                    files.weights().name());
+        }
+        return true;
+    }
+
+    void stop() {
+        driver.stop();
+    }
+}
