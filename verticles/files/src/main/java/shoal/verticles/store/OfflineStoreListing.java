@@ -224,7 +224,8 @@ public final class OfflineStoreListing {
         notes.pin(item.metainfo().piecesRoot(), pinned);
     }
 
-    private boolean isWritten(Item item) {
+    /** Whether {@link #remove} would delete it, and not only forget it. */
+    public boolean isWritten(Item item) {
         return !item.elsewhere()
                 && (!StoreFileMover.liesIn(shards, item.path())
                         || notes.isWritten(item.path(), item.metainfo().piecesRoot()));

@@ -183,7 +183,7 @@ public final class UpCommand implements Callable<Integer> {
         try (SeedLinks seeds = names.isEmpty()
                 ? models.again(
                         earlier, before.map(known -> known.models().list()).orElse(ModelList.EMPTY))
-                : models.named(names)) {
+                : models.named(names, before.orElse(null))) {
             settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet(environment);
 

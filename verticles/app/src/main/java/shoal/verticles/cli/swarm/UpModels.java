@@ -19,6 +19,8 @@ import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelList;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkAccess;
 import shoal.verticles.cli.files.ModelArrival;
@@ -28,6 +30,7 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.DownloadingModel;
 import shoal.verticles.machine.MachineSettings;
+import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.ModelListRecord;
 
 /** Finds the models of one {@code shoal up}. Of a link's model it fetches only the header, into the machine's store. */
@@ -58,8 +61,8 @@ final class UpModels {
         this.projectorOptions = projectorOptions;
     }
 
-    /** @param names as on the command line */
-    SeedLinks named(List<String> names) throws IOException {
+    /** @param names as on the command line. @param book null at the first start */
+    SeedLinks named(List<String> names, @Nullable LocalSwarmRecords book) throws IOException {
         if (projectorOptions.isNamed() && names.size() > 1) {
             throw new ProfileException(
                     "--mmproj goes with one model. With several, put each projector beside its model.");
@@ -75,7 +78,26 @@ final class UpModels {
                 projectors.put(files.getLast(), projector);
             }
         }
-        return seeds(given, (list, all) -> list.naming(all, System.currentTimeMillis()));
+        List<ModelEntry> staying = book == null ? List.of() : onlyOnMembers(book, given);
+        return seeds(given, (list, all) -> list.merge(new ModelList(staying)).naming(all, System.currentTimeMillis()));
+    }
+
+    /** The members delete a model that {@code up} no longer names. One whose file is gone from here counts as pulled instead. */
+    private List<ModelEntry> onlyOnMembers(LocalSwarmRecords book, Map<String, ModelPreset> given) {
+        List<ModelEntry> staying = book.models().list().listed().stream()
+                .filter(entry -> entry.state() == ModelEntry.State.NAMED
+                        && entry.files() != null
+                        && book.roster().members().size() > 1
+                        && !given.containsKey(entry.file())
+                        && !Files.exists(SeedLinks.place(settings.store(), entry.file())))
+                .map(entry -> entry.pulledAt(entry.stamp() + 1))
+                .toList();
+        staying.forEach(entry -> Terminal.noteWrapped(
+                environment,
+                ErrorLine.printable(entry.name()
+                        + " stays in the swarm: its file is gone from here, so a member may have the last copy. To delete it: shoal rm "
+                        + entry.name())));
+        return staying;
     }
 
     /** Takes the models of the last start that were not removed since. @param earlier null at the first start */
