@@ -72,6 +72,22 @@ class HouseholdStoryTest {
         }
     }
 
+    /** The quick tests have two or three machines, and the deep group up to eight. The property takes up to 33. */
+    @Test
+    @Tag("copies")
+    void smallDisksLoseNoModel(@TempDir Path directory) throws Exception {
+        int machines = Integer.getInteger("shoal.household.machines", 2 + Math.floorMod(SEED, IS_DEEP ? 7 : 2));
+        try (Testbed home = Testbed.inJvm(directory).withOptions("--set=coordinator.warmUpSeconds=0")) {
+            var people = new SmallDisks(home::on, machines, SEED);
+            try {
+                people.live(DAYS * STEPS_A_DAY);
+                System.out.println(people.story());
+            } catch (Exception | AssertionError failure) {
+                throw new AssertionError(people.story() + "\n-Dshoal.seed=" + SEED + " fails: " + failure, failure);
+            }
+        }
+    }
+
     private static Residents live(Residents people, long seed) throws IOException, InterruptedException {
         var random = new Random(seed);
         try {
