@@ -141,6 +141,16 @@ final class SettingsStoryTest {
 
     @Test
     @Tag("machines")
+    void autoWinsOverAVariableOfOllama() {
+        var kitchen = testbed.on("kitchen");
+        testbed.variable("OLLAMA_KV_CACHE_TYPE", "q8_0");
+        assertEquals("q8_0", kitchen.command("config", "get", "compute.cache").strip());
+        kitchen.command("config", "set", "compute.cache", "auto");
+        assertEquals("auto", kitchen.command("config", "get", "compute.cache").strip());
+    }
+
+    @Test
+    @Tag("machines")
     void eachMachineLogsAtItsOwnLevel() {
         var kitchen = testbed.on("kitchen").up("--log-level=info").awaitStart();
         var attic = testbed.on("attic").up().awaitStart();

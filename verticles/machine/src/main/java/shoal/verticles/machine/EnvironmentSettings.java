@@ -55,6 +55,11 @@ public record EnvironmentSettings(Map<String, String> values) {
         });
     }
 
+    /** Whether only a saved value, be it the default, keeps a variable of Ollama from setting this key of a machine. */
+    public static boolean mayComeFromOllama(String key) {
+        return OF_OLLAMA.containsValue(key) && SettingScope.of(key) == SettingScope.MACHINE;
+    }
+
     /** The variable that decides a key at a start from here, or an empty text. */
     public String deciding(String key, SavedSettings saved) {
         return Stream.concat(

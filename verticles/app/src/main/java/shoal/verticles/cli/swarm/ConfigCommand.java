@@ -230,7 +230,8 @@ public final class ConfigCommand implements Callable<Integer> {
             throw new ProfileException(ProfileReader.missingUnit(key, value));
         }
         if (typed.strip().matches("(?i)auto|default")
-                && value.toString().equals(defaults.value(key).toString())) {
+                && value.toString().equals(defaults.value(key).toString())
+                && !EnvironmentSettings.mayComeFromOllama(key)) {
             return change(saved, key, null); // A saved port would be a chosen one, and no other would be tried.
         }
         // A service starts in another directory.
