@@ -96,6 +96,11 @@ final class ContextCapacity {
         return null;
     }
 
+    /** Whether the stages are to get their tasks anew once no answer runs. */
+    boolean awaitsIdle() {
+        return rejoinDue;
+    }
+
     /** This cannot wait for a pause in the answers: requests that fitted before the move are refused until then. */
     private boolean canOfferMore(Way way) {
         boolean offeredLess = offeredBesideOldLayers

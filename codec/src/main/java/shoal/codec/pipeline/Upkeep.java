@@ -213,6 +213,26 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         registry.kinds = kinds;
     }
 
+    /**
+     * Whether the stages are to get their tasks anew once no answer runs.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean awaitsIdle() {
+        return routes.serving != null && room.awaitsIdle();
+    }
+
+    /**
+     * Whether another route is being set up beside the one that serves.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isMoving() {
+        return routes.serving != null && routes.job != null;
+    }
+
     @Override
     public List<UpkeepEffect> handle(UpkeepInput input, long now) {
         turn.begin(now);

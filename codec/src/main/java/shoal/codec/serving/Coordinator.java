@@ -79,6 +79,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private final Settings settings;
     private final Surroundings world;
     private final Journal journal = new Journal();
+    private final AdmissionPause pause = new AdmissionPause();
     private final Succession succession;
     private final Upkeep upkeep;
     private final NestedStateMachine<Succession.Input, Succession.Effect> election;
@@ -108,6 +109,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private Set<NodeId> computing = Set.of();
     private Set<NodeId> replicas = Set.of();
     private Set<NodeId> watched = Set.of();
+    private boolean awaitsIdle;
     private boolean places;
     private Liveness.Bounds idleBounds = Liveness.Bounds.LOOSE;
     private boolean isWarm;
@@ -130,7 +132,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         this.settings = settings;
         this.world = world;
         succession = new Succession(world.self().id());
-        upkeep = new Upkeep(settings.placement(), this::requestCount, this::prefillsLongPrompt);
+        upkeep = new Upkeep(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
         upkeep.placeFor(() -> engine == null ? 0 : engine.demand());
         election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
         placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
@@ -293,6 +295,43 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         return engine == null ? 0 : engine.size();
     }
 
+    private int admittedCount() {
+        return engine == null ? 0 : engine.size() - engine.heldCount();
+    }
+
+    /**
+     * Whether a pipeline stands, and no answer runs on it.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isIdle() {
+        return ready() != null && admittedCount() == 0;
+    }
+
+    /**
+     * Says whether a change waits until it {@link #isIdle}. If that takes minutes, new requests are held back. It counts from the next input.
+     *
+     * @hidden
+     */
+    @Internal
+    public void awaitIdle(boolean isDue) {
+        awaitsIdle = isDue;
+    }
+
+    private void reviewPause() {
+        boolean held = pause.holds();
+        pause.review(engine != null && (awaitsIdle || upkeep.awaitsIdle() || held && upkeep.isMoving()), nowNanos);
+        if (engine != null && pause.holds() != held) {
+            if (!held) {
+                effects.add(new EngineEffect.Note(
+                        false, "new requests wait for the running answers, so that the stages can be set up anew"));
+            }
+            engine.holdNewRequests(pause.holds());
+            tellEngine(new EngineInput.Tick());
+        }
+    }
+
     @Override
     public List<CoordinatorEffect> handle(CoordinatorInput input, long now) {
         effects.clear();
@@ -341,6 +380,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case CoordinatorInput.Election(Succession.Input news) -> elect(news);
             case CoordinatorInput.JournalFrame frame -> follow(frame);
         }
+        reviewPause();
         int before = outgrown;
         outgrown = engine == null ? 0 : engine.outgrown();
         if (engine != null && outgrown > before) {
@@ -370,7 +410,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     @Override
     public long deadlineNanos() {
         return Math.min(
-                Math.min(election.deadlineNanos(), placement.deadlineNanos()),
+                Math.min(pause.deadlineNanos(), Math.min(election.deadlineNanos(), placement.deadlineNanos())),
                 Math.min(
                         requests == null ? Long.MAX_VALUE : requests.deadlineNanos(),
                         canary == null ? Long.MAX_VALUE : canary.deadlineNanos()));

@@ -9,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
@@ -87,6 +88,10 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private final List<Predicate<String>> forgotten = new ArrayList<>();
 
+    /** The requests that have come during an {@link AdmissionPause}, in their order. */
+    private final SequencedSet<RequestState> held = new LinkedHashSet<>();
+
+    private boolean holds;
     private boolean closed;
     private long failovers;
     private long nowNanos;
@@ -306,6 +311,15 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         forgotten.add(scopes);
     }
 
+    /** While this is on, new answers are accepted and do not begin. Those that wait begin at the first input after it. */
+    void holdNewRequests(boolean now) {
+        holds = now;
+    }
+
+    int heldCount() {
+        return held.size();
+    }
+
     /** How many requests run or wait. */
     public int size() {
         return requests.size();
@@ -389,6 +403,9 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             mover.advance(input);
             return effects;
         }
+        while (!holds && !held.isEmpty()) {
+            with(held.removeFirst(), this::prepare);
+        }
         boolean hasReviewed = dispatcher.advance();
         replicas.advance(input, !hasReviewed);
         return effects;
@@ -468,6 +485,10 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     /** All that the request needs from outside is here. */
     private void prepare(RequestState row) {
+        if (holds && row.released.isEmpty() && row.request.audience() != Request.Audience.INTERNAL) {
+            hold(row);
+            return;
+        }
         Provenance memory = primary.memory();
         boolean repeatable =
                 row.released.isEmpty() || row.provenance.then(memory).exact();
@@ -485,6 +506,17 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
                     row,
                     ErrorCode.LOST,
                     "the machines that took over compute other bits, so they cannot sign this answer. Ask again.");
+        }
+    }
+
+    private void hold(RequestState row) {
+        if (held.size()
+                >= settings.scheduling().maxActive() + settings.scheduling().maxQueued()) {
+            fail(row, ErrorCode.BUSY, held.size() + " requests wait already. Ask again later.");
+        } else {
+            row.status = Status.QUEUED;
+            held.add(row);
+            accept(row);
         }
     }
 
@@ -601,6 +633,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         if (event instanceof RequestEvent.End) {
             row.status = Status.DONE;
             requests.remove(row.id());
+            held.remove(row);
             replicator.ended(
                     row,
                     !(event instanceof RequestEvent.Failed failed) || closed || failed.code() == ErrorCode.CANCELLED);

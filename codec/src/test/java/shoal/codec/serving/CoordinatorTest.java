@@ -1,9 +1,11 @@
 package shoal.codec.serving;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -120,6 +122,66 @@ class CoordinatorTest extends ScriptedNodes {
                 tell(new UpkeepInput.Went(id(0), "silent")));
         assertEquals("RECOVERING STUCK", state());
         assertEquals(last(UpkeepEffect.Waiting.class).reason(), coordinator.waitingReason());
+    }
+
+    /** Lets the running answers take a token every few seconds. */
+    private void answerFor(Duration time) {
+        for (long until = nowNanos + time.toNanos(); nowNanos < until; ) {
+            nowNanos += Duration.ofSeconds(5).toNanos();
+            backs(self().id());
+            back();
+        }
+    }
+
+    private void awaitIdleUnderAnAnswer() {
+        sendCanary();
+        back();
+        pages = 64;
+        join();
+        submit(1, 3, 60);
+        coordinator.awaitIdle(true);
+        after(0);
+    }
+
+    @Test
+    void aChangeThatFindsNoIdleMomentHoldsNewRequestsBackUntilTheStagesHaveRejoined() {
+        awaitIdleUnderAnAnswer();
+        answerFor(AdmissionPause.PATIENCE.minusSeconds(10));
+        assertTrue(submit(2, 3, 1).contains("2 Queued"));
+        answerFor(Duration.ofSeconds(10));
+        assertEquals("3 Accepted", submit(3, 3, 1));
+        submit(4, 3, 1);
+        assertTrue(feed(new EngineInput.Abort(4, ErrorCode.CANCELLED, "gone")).startsWith("4 Failed"));
+        assertFalse(coordinator.isIdle());
+        backUntil("1 Finished");
+        assertTrue(coordinator.isIdle());
+        assertEquals(1, coordinator.requestCount());
+
+        tell(new UpkeepInput.Room(false, true));
+        coordinator.awaitIdle(false);
+        assertFalse((after(0) + join()).contains("3 Queued"), "it waits for the canary of the new stages");
+        String passed = backUntil("3 Queued");
+        assertTrue(passed.contains("join epoch 1") && !passed.contains("3 Started"), passed);
+        join();
+        backUntil("3 Finished");
+    }
+
+    @Test
+    void anEndlessAnswerHoldsOthersBackOnlyForAWhileAndThenForLonger() {
+        var pause = new AdmissionPause();
+        var changes = new ArrayList<String>();
+        for (long now = 0; changes.size() < 6; now = pause.deadlineNanos()) {
+            pause.review(true, now);
+            changes.add(Duration.ofNanos(now).toMinutes() + (pause.holds() ? " holds" : " admits"));
+        }
+        assertEquals(List.of("0 admits", "3 holds", "4 admits", "7 holds", "9 admits", "12 holds"), changes);
+
+        awaitIdleUnderAnAnswer();
+        answerFor(AdmissionPause.PATIENCE);
+        assertEquals("2 Accepted", submit(2, 3, 1));
+        answerFor(AdmissionPause.FIRST_PAUSE);
+        backUntil("2 Finished");
+        assertFalse(coordinator.isIdle());
     }
 
     @Test
