@@ -41,7 +41,7 @@ final class TimedModel implements AutoCloseable {
     }
 
     StateKind kind(Hash256 root) {
-        return new StateKind(root, model.order(), model.cacheFormat().label());
+        return StateKind.of(root, model.arithmetic());
     }
 
     /** The tokens carry their log probabilities, so equal answers mean equal bits. */

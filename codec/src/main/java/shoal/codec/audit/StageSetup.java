@@ -8,6 +8,8 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.Varint;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 
@@ -37,6 +39,16 @@ public record StageSetup(
         requireText("order", order, Frame.KeyValues.MAX_ORDER_BYTES);
         requireText("cache", cache, MAX_CACHE_BYTES);
         requireRange("context length", contextLength, 1, Integer.MAX_VALUE);
+    }
+
+    /**
+     * Without the RoPE, which follows from the context length.
+     *
+     * @hidden
+     */
+    @Internal
+    public Arithmetic arithmetic() {
+        return Arithmetic.parse(order, cache);
     }
 
     /** @param width values in a row that comes into these layers */

@@ -33,6 +33,22 @@ public final class Abilities {
     @Internal
     public static final String INT8_CACHE = "int8-cache";
 
+    /**
+     * Is followed by its {@code compute.cache}. A node that lists this names all of its arithmetic when it takes a task.
+     *
+     * @hidden
+     */
+    @Internal
+    public static final String CACHE_SETTING = "cache:";
+
+    /**
+     * Is followed by its {@code compute.contextLength}.
+     *
+     * @hidden
+     */
+    @Internal
+    public static final String CONTEXT_SETTING = "context:";
+
     /** It counts large embedding tables as lying on its disk. */
     public static final String TABLES = "tables";
 

@@ -2,11 +2,13 @@ package shoal.codec.pipeline;
 
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -41,9 +43,15 @@ final class LayerInventory {
     private final Set<Holding> making = new HashSet<>();
     private final Set<Holding> failed = new HashSet<>();
     private final Map<NodeId, LayerRange> reserves = new HashMap<>();
+    /** The node that has computed each range last. It may be gone. */
+    private final Map<LayerRange, NodeId> lastStages = new HashMap<>();
+
+    private final BiPredicate<NodeId, NodeId> computeAlike;
     private List<LayerRange> cut;
 
-    LayerInventory(ModelParts parts, List<LayerRange> cut) {
+    /** @param computeAlike whether two nodes give the same bits */
+    LayerInventory(ModelParts parts, List<LayerRange> cut, BiPredicate<NodeId, NodeId> computeAlike) {
+        this.computeAlike = computeAlike;
         this.parts = parts;
         spareContext = context();
         this.cut = cut;
@@ -65,10 +73,19 @@ final class LayerInventory {
         return standing(cut);
     }
 
+    /** Spares that keep an answer's bits come before the others, so they get the KV backups, and take over first. */
     Standing standing(List<LayerRange> ranges) {
         return new Standing(ranges.stream()
-                .map(layers -> ready.getOrDefault(layers, List.of()))
+                .map(layers -> ready.getOrDefault(layers, List.of()).stream()
+                        .sorted(Comparator.comparing(node -> !keepsBits(node, layers)))
+                        .toList())
                 .toList());
+    }
+
+    private boolean keepsBits(NodeId node, LayerRange layers) {
+        return !(lastStages.get(layers) instanceof NodeId stage)
+                || stage.equals(node)
+                || computeAlike.test(stage, node);
     }
 
     boolean isEmpty() {
@@ -142,7 +159,9 @@ final class LayerInventory {
 
     /** Makes these nodes the stages of the cut. */
     void computedBy(List<NodeId> nodes) {
+        lastStages.clear();
         for (int shard = 0; shard < cut.size(); shard++) {
+            lastStages.put(cut.get(shard), nodes.get(shard));
             List<NodeId> holders = ready.getOrDefault(cut.get(shard), new ArrayList<>());
             if (holders.remove(nodes.get(shard))) {
                 holders.addFirst(nodes.get(shard));
@@ -186,6 +205,7 @@ final class LayerInventory {
         List<Long> sizes = cut.stream().map(spareParts()::memory).toList();
         List<PlacementPlanner.Candidate> candidates = working.stream()
                 .filter(node -> !reserves.containsKey(node.id()))
+                .sorted(Comparator.comparing(node -> cut.stream().noneMatch(layers -> keepsBits(node.id(), layers))))
                 .map(this::candidate)
                 .toList();
         Set<Standing.Spare> barred = inCut(failed);

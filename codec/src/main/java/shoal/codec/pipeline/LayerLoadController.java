@@ -56,7 +56,7 @@ final class LayerLoadController {
     }
 
     void found(ModelParts parts, List<LayerRange> cut) {
-        inventory = new LayerInventory(parts, cut);
+        inventory = new LayerInventory(parts, cut, registry.computeAlike);
     }
 
     boolean isModelKnown() {

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import shoal.codec.base.LayerRange;
@@ -27,6 +28,9 @@ final class NodeRegistry {
 
     /** Nodes of one kind are taken to be equally fast until they are measured. */
     Function<NodeId, String> kinds = _ -> "";
+
+    /** Whether two nodes give the same bits. */
+    BiPredicate<NodeId, NodeId> computeAlike = (_, _) -> true;
 
     /** The swarm's nodes, on or off. */
     int expected;

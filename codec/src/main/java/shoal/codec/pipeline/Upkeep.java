@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
@@ -211,6 +212,16 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public void expect(int nodes, Function<NodeId, String> kinds) {
         registry.expected = nodes;
         registry.kinds = kinds;
+    }
+
+    /**
+     * Tells which nodes give the same bits, before the model is found. A failover prefers a spare that does.
+     *
+     * @hidden
+     */
+    @Internal
+    public void preferAlike(BiPredicate<NodeId, NodeId> computeAlike) {
+        registry.computeAlike = computeAlike;
     }
 
     /**

@@ -10,8 +10,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.prefix.PrefixFieldCodec;
-import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.wire.Frame;
 
 /** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */
@@ -30,9 +30,10 @@ public sealed interface PrefixMessage {
             return new Subject(model, order, pages.upTo(positions));
         }
 
-        /** @param cache the node's type, which counts unless the order names int8 */
+        /** @param cache the node's type, which counts unless the order names another than F16 */
         public StateKind kind(String cache) {
-            return new StateKind(model, Int8CacheMark.unmarked(order), Int8CacheMark.isMarked(order) ? "int8" : cache);
+            Arithmetic named = Arithmetic.parse(order);
+            return StateKind.of(model, named.cache().equals(Arithmetic.F16) ? named.withCache(cache) : named);
         }
     }
 

@@ -4,6 +4,8 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.prefix.PrefixFieldCodec;
 
 /**
@@ -17,6 +19,18 @@ public record StateKind(Hash256 model, String order, String cache) {
     public StateKind {
         Bounds.requireText("order", order, PrefixFieldCodec.MAX_TEXT_BYTES);
         Bounds.requireText("cache type", cache, PrefixFieldCodec.MAX_TEXT_BYTES);
+    }
+
+    /** @hidden */
+    @Internal
+    public static StateKind of(Hash256 model, Arithmetic arithmetic) {
+        return new StateKind(model, arithmetic.textBesideCache(), arithmetic.cache());
+    }
+
+    /** @hidden */
+    @Internal
+    public Arithmetic arithmetic() {
+        return Arithmetic.parse(order, cache);
     }
 
     ByteWriter write(ByteWriter out) {

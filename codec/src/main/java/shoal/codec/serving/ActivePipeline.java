@@ -20,6 +20,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CopiedPages;
 import shoal.codec.pipeline.Scheduler;
@@ -28,6 +29,7 @@ import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Slice;
 
 /**
@@ -52,7 +54,7 @@ final class ActivePipeline {
     /** Null until the stages of the pipeline have taken their tasks. */
     private @Nullable StageFrameRouter route;
 
-    private String order = "";
+    private Arithmetic arithmetic = Arithmetic.parse("");
     private boolean areSections;
     private int layout;
     private int pages;
@@ -123,9 +125,14 @@ final class ActivePipeline {
         return everUsed.contains(node);
     }
 
-    /** As {@link Provenance#order}. */
-    String order() {
-        return order;
+    /** Of the stages that have joined last. */
+    Arithmetic arithmetic() {
+        return arithmetic;
+    }
+
+    /** Of what these stages compute from the start. */
+    Provenance provenance() {
+        return Provenance.of(world.hasMetUnnamedCache() ? arithmetic.textNamingCache() : arithmetic.text());
     }
 
     int pages() {
@@ -158,7 +165,8 @@ final class ActivePipeline {
                 number, now, world::trusts, accepted.getLast().runsAhead(), this::send);
         route = routed;
         everUsed.addAll(now.nodes());
-        order = now.order(accepted.stream().map(Result.TaskAccepted::order).toList(), world::activations);
+        arithmetic = now.arithmetic(
+                accepted.stream().map(stage -> Arithmetic.parse(stage.order())).toList(), world::activations);
         pages = accepted.stream().mapToInt(Result.TaskAccepted::pages).min().orElseThrow();
         contextLength = accepted.stream()
                 .mapToInt(ActivePipeline::longestSequence)

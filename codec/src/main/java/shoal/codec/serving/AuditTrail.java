@@ -12,6 +12,7 @@ import shoal.codec.audit.Checkpoints;
 import shoal.codec.audit.Receipt;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -74,7 +75,7 @@ final class AuditTrail {
     private long session;
 
     private int sessionStart;
-    private String sessionOrder = "";
+    private @Nullable Arithmetic sessionArithmetic;
     private boolean hasMoved;
     private @Nullable Pipeline lastChecked;
     private int lastToken;
@@ -148,7 +149,7 @@ final class AuditTrail {
     }
 
     void sampled(ChosenToken token) {
-        sessionOrder = made.size() == sessionStart ? stages.order() : sessionOrder;
+        sessionArithmetic = made.size() == sessionStart ? stages.arithmetic() : sessionArithmetic;
         made.add(new Made(token, stages.pipeline()));
         feed(new Checkpoints.Input.Token(token.id()));
         if (wanted > 0) {
@@ -171,7 +172,9 @@ final class AuditTrail {
     /** Other stages have taken the session over. */
     void moved() {
         hasMoved = true;
-        if (row.has(RequestFeature.AUDITS) && made.size() > sessionStart && !sessionOrder.equals(stages.order())) {
+        if (row.has(RequestFeature.AUDITS)
+                && made.size() > sessionStart
+                && !stages.arithmetic().equals(sessionArithmetic)) {
             feed(new Checkpoints.Input.OtherBits());
         }
     }

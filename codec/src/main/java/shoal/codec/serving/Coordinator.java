@@ -134,6 +134,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         succession = new Succession(world.self().id());
         upkeep = new Upkeep(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
         upkeep.placeFor(() -> engine == null ? 0 : engine.demand());
+        upkeep.preferAlike(world::computeAlike);
         election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
         placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
     }

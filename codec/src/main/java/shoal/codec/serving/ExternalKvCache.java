@@ -6,15 +6,14 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.internal.serving.KvMover;
-import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageLoad;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.serving.RequestState.Status;
-import shoal.codec.wire.Provenance;
 
 /** A pipeline's KV cache beyond its stages' memory, on disks and spares. It joins the scheduler's {@link KvConnector} to the {@link KvMover}. */
 final class ExternalKvCache {
@@ -32,8 +31,8 @@ final class ExternalKvCache {
 
     /** What the pipeline knows and does. */
     interface Host {
-        /** The order under which the stages' pages are kept now; null if they must stay in memory. */
-        @Nullable String order();
+        /** The arithmetic under which the stages' pages are kept now; null if they must stay in memory. */
+        @Nullable Arithmetic keptAs();
 
         /** Whether pages of other kernels may enter the stages. */
         boolean mayMix();
@@ -58,7 +57,7 @@ final class ExternalKvCache {
     private final Host host;
     private boolean hasNews;
     private boolean isClosed;
-    private @Nullable String lastOrder;
+    private @Nullable Arithmetic lastKeptAs;
 
     /** @param bySession the pipeline's table, which this class only reads */
     ExternalKvCache(
@@ -90,15 +89,13 @@ final class ExternalKvCache {
 
     /** Does what is due. Call it after each of the engine's inputs. */
     void advance(EngineInput input) {
-        // A mirror finds its pages by their session, which may be computed again in the new order.
-        if (lastOrder != null
-                && !lastOrder.isEmpty()
-                && !lastOrder.equals(host.order())
-                && !lastOrder.equals(
-                        CorrectedModelMark.marked(Provenance.ANY_INEXACT, CorrectedModelMark.isMarked(lastOrder)))) {
+        // A mirror finds its pages by their session, which may be computed again with the new arithmetic.
+        if (lastKeptAs != null
+                && !lastKeptAs.equals(host.keptAs())
+                && !lastKeptAs.order().equals(Arithmetic.ANY)) {
             mover.cancelCopies(_ -> true);
         }
-        lastOrder = host.order();
+        lastKeptAs = stages.isPlaced() ? host.keptAs() : null;
         mover.advance(input);
         while (beginRestores() || hasNews) {
             if (hasNews) {
@@ -122,9 +119,9 @@ final class ExternalKvCache {
                 // An answer that is exact so far is rather computed again than made inexact.
                 boolean hasBegun = row.status == Status.RUNNING || row.started && row.provenance.exact();
                 boolean mayBeForeign =
-                        host.mayMix() && (!hasBegun || !stages.order().equals(host.order()));
+                        host.mayMix() && (!hasBegun || !stages.arithmetic().equals(host.keptAs()));
                 mover.restore(new KvMover.Restore(
-                        prefix(wait.request(), stages.order()),
+                        prefix(wait.request(), stages.arithmetic()),
                         wait,
                         mayBeForeign,
                         nanosPerPosition(),
@@ -146,20 +143,30 @@ final class ExternalKvCache {
                 .orElse(ASSUMED_NANOS_PER_POSITION);
     }
 
-    private EngineEffect.Prefix prefix(RequestState row, String order) {
+    private EngineEffect.Prefix prefix(RequestState row, Arithmetic keptAs) {
         return new EngineEffect.Prefix(
-                number, stages.pipeline(), order, row.request.prompt(), row.session, Users.scope(row.request.user()));
+                number,
+                stages.pipeline(),
+                keptAs.text(),
+                row.request.prompt(),
+                row.session,
+                Users.scope(row.request.user()));
     }
 
-    private EngineEffect.Prefix prefix(Scheduler.Request sequence, String order) {
+    private EngineEffect.Prefix prefix(Scheduler.Request sequence, Arithmetic keptAs) {
         return new EngineEffect.Prefix(
-                number, stages.pipeline(), order, sequence.tokens(), sequence.session(), Users.scope(sequence.user()));
+                number,
+                stages.pipeline(),
+                keptAs.text(),
+                sequence.tokens(),
+                sequence.session(),
+                Users.scope(sequence.user()));
     }
 
     /** A sequence as these stages would keep it on their disks; null if its pages must stay in memory. */
     EngineEffect.@Nullable Prefix onDisk(RequestState row, Scheduler.Request sequence) {
-        return row.has(RequestFeature.DISK_PREFIXES) && !row.isForgotten && host.order() instanceof String order
-                ? prefix(sequence, order)
+        return row.has(RequestFeature.DISK_PREFIXES) && !row.isForgotten && host.keptAs() instanceof Arithmetic keptAs
+                ? prefix(sequence, keptAs)
                 : null;
     }
 
@@ -219,19 +226,19 @@ final class ExternalKvCache {
 
     /** The stages have computed so much of a prompt. */
     void reached(RequestState row, int positions) {
-        if (!row.keepsPrefix || !(host.order() instanceof String order)) {
+        if (!row.keepsPrefix || !(host.keptAs() instanceof Arithmetic keptAs)) {
             return;
         }
         if (!(row.keep instanceof RequestState.Keep last)) {
             row.keep = new RequestState.Keep(positions, clock.getAsLong(), 0);
             if (positions >= KvTransferPlanner.LEAST_CONTINUED) {
-                mover.introduce(prefix(row, order), positions, stages.mirrors(mover::keepsAnyLayers));
+                mover.introduce(prefix(row, keptAs), positions, stages.mirrors(mover::keepsAnyLayers));
             }
         } else if (positions - last.positions() >= KvTransferPlanner.LEAST_GAIN
                 && leavesEnough(row, positions)
                 && clock.getAsLong() - last.nanos()
                         >= (stages.haveSpares() && !connector.hasStates() ? KEEP_FOR_SPARES_NANOS : KEEP_NANOS)) {
-            keep(row, order, positions, 0);
+            keep(row, keptAs, positions, 0);
         }
     }
 
@@ -244,15 +251,15 @@ final class ExternalKvCache {
     void answered(RequestState row) {
         if (row.keepsPrefix
                 && (row.keep == null || row.keep.layout() != stages.layout())
-                && host.order() instanceof String order) {
-            keep(row, order, row.request.prompt().size(), stages.layout());
+                && host.keptAs() instanceof Arithmetic keptAs) {
+            keep(row, keptAs, row.request.prompt().size(), stages.layout());
         }
     }
 
-    private void keep(RequestState row, String order, int positions, int layout) {
+    private void keep(RequestState row, Arithmetic keptAs, int positions, int layout) {
         row.keep = new RequestState.Keep(positions, clock.getAsLong(), layout);
         mover.protect(
-                new EngineEffect.KeepPrefix(prefix(row, order), stages.mirrors(mover::keepsAnyLayers)),
+                new EngineEffect.KeepPrefix(prefix(row, keptAs), stages.mirrors(mover::keepsAnyLayers)),
                 positions,
                 connector.hasStates());
     }

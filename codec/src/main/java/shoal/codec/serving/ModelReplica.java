@@ -14,8 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.internal.wire.CorrectedModelMark;
-import shoal.codec.internal.wire.Int8CacheMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Drafting;
 import shoal.codec.pipeline.EmbeddingQueue;
@@ -265,13 +264,9 @@ final class ModelReplica {
     private final class CacheHost implements ExternalKvCache.Host {
         /** Nothing checks what inexact helpers compute, so that stays in memory. */
         @Override
-        public @Nullable String order() {
-            return wasHelped
-                    ? null
-                    : memory.exact()
-                            ? stages.order()
-                            : CorrectedModelMark.foreign(
-                                    Provenance.ANY_INEXACT, stages.order(), Int8CacheMark.isMarked(stages.order()));
+        public @Nullable Arithmetic keptAs() {
+            Arithmetic own = stages.arithmetic();
+            return wasHelped || !own.hasOneKindOfPages() ? null : memory.exact() ? own : own.onAnyKernels();
         }
 
         /** The journal knows only the primary's provenance. */
@@ -373,16 +368,18 @@ final class ModelReplica {
             return;
         }
         joinsUntilNanos = Long.MAX_VALUE;
-        String before = stages.order();
+        boolean wasPlaced = stages.isPlaced();
+        Arithmetic before = stages.arithmetic();
         Scheduler.Input.Ready ready = stages.joined(joined.stages(), tried);
-        if (!before.isEmpty() && !before.equals(stages.order())) {
+        boolean hasChanged = !before.equals(stages.arithmetic());
+        if (wasPlaced && hasChanged) {
             context.out()
                     .accept(
                             new EngineEffect.Note(
                                     true,
                                     "stages took over that add or round numbers in another way; tokens may differ from here on"));
         }
-        if (CorrectedModelMark.isMixed(stages.order()) && !before.equals(stages.order())) {
+        if (stages.arithmetic().corrected() == Arithmetic.Corrected.PARTLY && hasChanged) {
             context.out()
                     .accept(new EngineEffect.Note(
                             true,
@@ -390,7 +387,7 @@ final class ModelReplica {
                                     + " answers are inexact until these machines are upgraded"));
         }
         // New stages end the prefix cache, so only running sequences carry values over.
-        var fresh = Provenance.of(stages.order());
+        Provenance fresh = stages.provenance();
         memory = bySession.values().stream().anyMatch(row -> row.status == Status.RUNNING || row.wasRestored)
                 ? memory.then(fresh)
                 : fresh;
@@ -410,10 +407,10 @@ final class ModelReplica {
         if (world.mayHaveInexactHelpers(stages.pipeline().nodes())) {
             memory = memory.inexact();
             wasHelped = true;
-        } else if ((wasHelped || !memory.equals(Provenance.of(stages.order()))) && scheduler.size() == 0) {
+        } else if ((wasHelped || !memory.equals(stages.provenance())) && scheduler.size() == 0) {
             wasHelped = false;
             feed(new Scheduler.Input.DropKept());
-            memory = Provenance.of(stages.order());
+            memory = stages.provenance();
         }
         owner.reviewed();
     }

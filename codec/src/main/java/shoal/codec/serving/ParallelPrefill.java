@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.internal.serving.KvMover;
 import shoal.codec.pipeline.Scheduler;
@@ -249,7 +250,7 @@ final class ParallelPrefill {
     private void joined(PrefillPipeline open, List<Result.TaskAccepted> accepted) {
         List<NodeId> unfit = open.all()
                 .filter(stage -> !accepted.get(stage).open()
-                        || !accepted.get(stage).order().equals(answering.order()))
+                        || !Arithmetic.parse(accepted.get(stage).order()).equals(answering.arithmetic()))
                 .mapToObj(open::node)
                 .toList();
         unfit.forEach(node -> barred.put(node, nowNanos + IDLE_NANOS));
@@ -558,7 +559,7 @@ final class ParallelPrefill {
         return new EngineEffect.Prefix(
                 engine,
                 answering.pipeline(),
-                answering.order(),
+                answering.arithmetic().text(),
                 prompt.request().tokens(),
                 session,
                 Users.scope(prompt.request().user()));

@@ -1,6 +1,5 @@
 package shoal.codec.serving;
 
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
@@ -9,15 +8,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.wire.CorrectedModelMark;
-import shoal.codec.internal.wire.Int8CacheMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Provenance;
 
 /** The stages of a model, in order: which shard each runs, and on which node. Each pipeline has an epoch of its own. */
 public record Pipeline(Epoch epoch, List<Hop> hops) {
@@ -53,26 +49,10 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
                 .toList();
     }
 
-    /**
-     * Names how this pipeline computes: equal names give the same bits. Where all stages are alike, it does not depend on the cut.
-     * Kept prefixes carry this name on the disk.
-     *
-     * @param orders the reduction order of each stage
-     */
-    String order(List<String> orders, IntFunction<ActivationType> wanted) {
-        List<Integer> rounded = roundedAfter(wanted);
-        List<LayerRange> cut = hops.stream().map(hop -> hop.shard().layers()).toList();
-        String mark = CorrectedModelMark.markOf(orders);
-        boolean isExact = !CorrectedModelMark.isMixed(mark)
-                && orders.stream().allMatch(order -> Provenance.of(order).exact());
-        return orders.stream().distinct().count() == 1 && rounded.isEmpty()
-                ? orders.getFirst()
-                : Int8CacheMark.marked(
-                        (isExact ? "" : Provenance.BY_BATCH)
-                                + "cut "
-                                + Hash256.sha256((orders + " " + cut + rounded).getBytes(StandardCharsets.UTF_8))
-                                + mark,
-                        orders.stream().allMatch(Int8CacheMark::isMarked));
+    /** @param stages the arithmetic of each */
+    Arithmetic arithmetic(List<Arithmetic> stages, IntFunction<ActivationType> wanted) {
+        return Arithmetic.ofPipeline(
+                stages, hops.stream().map(hop -> hop.shard().layers()).toList(), roundedAfter(wanted));
     }
 
     public NodeId node(int stage) {

@@ -14,19 +14,17 @@ import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.pipeline.PipelineSpeed;
 import shoal.codec.internal.pipeline.SchedulerCounters;
-import shoal.codec.internal.serving.KvTransferScheduler;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
 import shoal.codec.prefix.PageHashes;
-import shoal.codec.wire.Provenance;
 
 /**
  * An engine's pipelines (ADR 73): the primary, and the replicas that it opens on spares once requests overlap. No two share a node. A
@@ -74,8 +72,6 @@ final class ReplicaSet {
         double slowdown = 1;
         /** Whether it takes no further request, and closes after its last one. */
         boolean drains;
-        /** Whether its nodes keep the same type of KV cache as the primary's. */
-        boolean isChecked;
 
         @Nullable String failure;
 
@@ -85,18 +81,8 @@ final class ReplicaSet {
 
         @Override
         public void proven(Epoch epoch) {
-            List<NodeId> both = Stream.concat(primary.stages.pipeline().nodes().stream(), pipeline.nodes().stream())
-                    .sorted()
-                    .toList();
-            ((KvTransferScheduler) context.mover()).compareCaches(both, primary.stages.order(), areAlike -> {
-                hasNews = true;
-                isChecked = areAlike;
-                if (areAlike) {
-                    context.out().accept(new EngineEffect.Note(false, "a replica answers in " + pipeline));
-                } else {
-                    fail("its machines have another compute.cache, or have not named theirs", SETBACK_NANOS);
-                }
-            });
+            hasNews = true;
+            context.out().accept(new EngineEffect.Note(false, "a replica answers in " + pipeline));
         }
 
         @Override
@@ -188,9 +174,7 @@ final class ReplicaSet {
     }
 
     boolean takesRequests(ModelReplica replica) {
-        return replica.stands()
-                && !(holds.get(replica) instanceof Hold hold
-                        && (!hold.isChecked || hold.drains || hold.failure != null));
+        return replica.stands() && !(holds.get(replica) instanceof Hold hold && (hold.drains || hold.failure != null));
     }
 
     /** The placement has chosen the primary as the fastest, so noise never draws a lone request away from it. */
@@ -252,9 +236,7 @@ final class ReplicaSet {
                 hold.fail("one of its machines pauses or leaves", 0);
             } else if (replica.pagesExperts()) {
                 hold.fail("its machines would page experts", IDLE_NANOS);
-            } else if (replica.stages.areJoined()
-                    && !replica.stages.order().equals(primary.stages.order())
-                    && Provenance.of(primary.stages.order()).exact()) {
+            } else if (replica.stages.areJoined() && !computesAsPrimary(replica)) {
                 hold.fail("its machines would compute other bits", IDLE_NANOS);
             }
             if (deadlineNanos(replica, hold) <= context.nowNanos()) {
@@ -264,6 +246,13 @@ final class ReplicaSet {
         boolean changed = hasNews;
         hasNews = false;
         return changed;
+    }
+
+    /** Beside a primary whose answers are inexact anyway, other kernels will do. */
+    private boolean computesAsPrimary(ModelReplica replica) {
+        Arithmetic placed = primary.stages.arithmetic();
+        Arithmetic own = replica.stages.arithmetic();
+        return placed.dependsOnBatch() ? own.onAnyKernels().equals(placed.onAnyKernels()) : own.equals(placed);
     }
 
     private long deadlineNanos(ModelReplica replica, Hold hold) {

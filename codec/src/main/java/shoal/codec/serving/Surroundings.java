@@ -58,6 +58,27 @@ public interface Surroundings {
         return false;
     }
 
+    /**
+     * Whether two nodes are expected to compute the same bits. One of them may be gone.
+     *
+     * @hidden
+     */
+    @Internal
+    default boolean computeAlike(NodeId one, NodeId other) {
+        return true;
+    }
+
+    /**
+     * Whether a node of Shoal 0.6 or earlier has a KV cache that its order does not name. A coordinator of that version takes it for F16, and
+     * may hand an answer over, or take one.
+     *
+     * @hidden
+     */
+    @Internal
+    default boolean hasMetUnnamedCache() {
+        return false;
+    }
+
     /** The longest context that any placement on the present nodes holds; 0 if that is not known. */
     default int longestContext() {
         return 0;

@@ -3,22 +3,24 @@ package shoal.codec.wire;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.base.Arithmetic;
 
 /**
- * Says whether a result is exact: whether one machine, computing alone, would give the same bits. That holds while all of it is
- * computed in one reduction order. An answer has a provenance, and so has whatever lies in the stages' KV caches.
+ * Says whether a result is exact: whether an undisturbed run would give the same bits. That holds while all of it is
+ * computed with one arithmetic. An answer has a provenance, and so has whatever lies in the stages' KV caches.
  *
- * @param order names the reduction order that was used last, and where activations were rounded; empty before anything is computed
+ * @param order the text of the arithmetic that was used last: the reduction order, and all else that decides the bits; empty before anything is computed
  * @param exact false if the order depends on the batch, once two orders are mixed, or a helper with an order of its own may have computed
  */
 public record Provenance(String order, boolean exact) {
     public static final Provenance NONE = new Provenance("", true);
 
     /** Begins the name of an order whose results depend on the batch, and so are never exact. */
-    public static final String BY_BATCH = "by batch: ";
+    public static final String BY_BATCH = Arithmetic.BY_BATCH;
 
     /** Kept prefixes that no machine would repeat to the bit share this order, so they serve any kernels. */
-    public static final String ANY_INEXACT = BY_BATCH + "any";
+    public static final String ANY_INEXACT = BY_BATCH + Arithmetic.ANY;
 
     /** Marks an inexact order in a journal, which has only a text for it. */
     private static final String INEXACT = "inexact helpers ";
@@ -36,6 +38,16 @@ public record Provenance(String order, boolean exact) {
     public Provenance then(Provenance next) {
         boolean stays = exact && next.exact && (order.isEmpty() || order.equals(next.order));
         return stays == next.exact ? next : next.inexact();
+    }
+
+    /**
+     * Whether one process would give the same bits, which is what clients are told. Unlike stages and rounded activations only repeat their own.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isOfOneProcess() {
+        return exact && !Arithmetic.parse(order).isCut();
     }
 
     public Provenance inexact() {

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.LayerRange;
 
-/** Two shards of two layers, each layer of 10 bytes. Nodes 1 and 2 compute them. */
+/** Two shards of two layers, each layer of 10 bytes. Nodes 1 and 2 compute them. Node 9 gives other bits than the rest. */
 final class LayerInventoryTest {
     private static final LayerRange FRONT = new LayerRange(0, 1);
     private static final LayerRange BACK = new LayerRange(2, 3);
@@ -27,7 +27,8 @@ final class LayerInventoryTest {
                     Collections.nCopies(4, 10L),
                     CutCosts.NONE,
                     Privacy.NONE),
-            List.of(FRONT, BACK));
+            List.of(FRONT, BACK),
+            (one, other) -> one.equals(id(9)) == other.equals(id(9)));
 
     LayerInventoryTest() {
         inventory.add(holding(1, FRONT));
@@ -46,6 +47,25 @@ final class LayerInventoryTest {
     @CsvSource({"1, 0, 1, false", "1, 0, 2, true", "1, 3, 5, true", "1, 4, 5, false", "2, 2, 3, false"})
     void holdingsOverlapInALayerOnOneNode(int node, int first, int last, boolean overlaps) {
         assertEquals(overlaps, holding(1, BACK).overlaps(holding(node, new LayerRange(first, last))));
+    }
+
+    @Test
+    void aSpareThatKeepsTheBitsIsLoadedAndTakesOverFirst() {
+        inventory.computedBy(List.of(id(1), id(2)));
+        assertEquals(
+                List.of(holding(3, FRONT), holding(4, BACK)),
+                inventory.nextSpares(List.of(member(9, 20), member(3, 20), member(4, 20)), 2));
+        inventory.add(holding(9, FRONT));
+        inventory.add(holding(3, FRONT));
+        assertEquals(
+                List.of(id(1), id(3), id(9)), inventory.standing().holders().getFirst());
+        inventory.without(id(1));
+        assertEquals(
+                List.of(List.of(id(3), id(2)), List.of(id(9), id(2))),
+                inventory.standing().ways());
+
+        inventory.computedBy(List.of(id(9), id(2)));
+        assertEquals(List.of(id(9), id(2)), inventory.standing().computing());
     }
 
     @Test

@@ -9,6 +9,7 @@ import static shoal.codec.wire.ActivationType.F32;
 
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Contact;
@@ -17,6 +18,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
@@ -29,16 +31,20 @@ class PipelineTest {
     void anotherNumberOfStagesKeepsAnAnswerExact() {
         var one = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL)));
         var two = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL), hop(1, ALL)));
-        assertEquals(one.order(List.of("cpu"), _ -> F32), two.order(List.of("cpu", "cpu"), _ -> F32));
-        assertNotEquals(two.order(List.of("cpu", "gpu"), _ -> F32), two.order(List.of("gpu", "cpu"), _ -> F32));
-        assertNotEquals(one.order(List.of("cpu"), _ -> F16_SCALED), two.order(List.of("cpu", "cpu"), _ -> F16_SCALED));
+        assertEquals(arithmetic(one, List.of("cpu"), _ -> F32), arithmetic(two, List.of("cpu", "cpu"), _ -> F32));
+        assertNotEquals(
+                arithmetic(two, List.of("cpu", "gpu"), _ -> F32), arithmetic(two, List.of("gpu", "cpu"), _ -> F32));
+        assertNotEquals(
+                arithmetic(one, List.of("cpu"), _ -> F16_SCALED),
+                arithmetic(two, List.of("cpu", "cpu"), _ -> F16_SCALED));
     }
 
     @Test
     void oneStageWhoseSumsDependOnTheBatchMakesAPipelineInexact() {
         var two = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL), hop(1, ALL)));
-        assertTrue(Provenance.of(two.order(List.of("cpu", "gpu"), _ -> F32)).exact());
-        assertFalse(Provenance.of(two.order(List.of("cpu", Provenance.BY_BATCH + "gpu"), _ -> F32))
+        assertTrue(
+                Provenance.of(arithmetic(two, List.of("cpu", "gpu"), _ -> F32)).exact());
+        assertFalse(Provenance.of(arithmetic(two, List.of("cpu", Provenance.BY_BATCH + "gpu"), _ -> F32))
                 .exact());
     }
 
@@ -53,6 +59,11 @@ class PipelineTest {
                         .toList());
         assertEquals(List.of(5), pipeline.roundedAfter(_ -> F16_SCALED));
         assertEquals(List.of(), pipeline.roundedAfter(_ -> F32));
+    }
+
+    private static String arithmetic(Pipeline pipeline, List<String> stages, IntFunction<ActivationType> wanted) {
+        return pipeline.arithmetic(stages.stream().map(Arithmetic::parse).toList(), wanted)
+                .text();
     }
 
     private static Pipeline.Hop hop(int stage, Set<ActivationType> known) {

@@ -33,6 +33,8 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.vision.PictureFeed;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.draft.DraftPolicy;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -167,6 +169,16 @@ public final class LocalGenerator implements AutoCloseable {
             throw new IllegalStateException("the model is cut into " + stages.size() + " stages");
         }
         return stages.getFirst();
+    }
+
+    /**
+     * What decides the bits of its first stage.
+     *
+     * @hidden
+     */
+    @Internal
+    public Arithmetic arithmetic() {
+        return stages.getFirst().arithmetic();
     }
 
     /** Asks this source before each prompt without pictures. The model must be in one stage. */

@@ -11,6 +11,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.model.Corrections;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SumOrder;
@@ -30,7 +31,7 @@ import shoal.codec.audit.HashChain;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ActivationCodec;
 import shoal.codec.wire.SamplingState;
 
@@ -94,7 +95,13 @@ public final class Recomputation implements AutoCloseable {
     /** Whether these kernels get the very bits of a stage that was set up so. */
     public static boolean canRepeat(StageSetup setup) {
         return setup.order()
-                .equals(CorrectedModelMark.marked(SumOrder.NAME, CorrectedModelMark.isMarked(setup.order())));
+                .equals(StageArithmetic.CPU
+                        .withCorrected(Arithmetic.Corrected.of(isCorrected(setup)))
+                        .textInClaims());
+    }
+
+    private static boolean isCorrected(StageSetup setup) {
+        return setup.arithmetic().corrected() == Arithmetic.Corrected.YES;
     }
 
     /** Opens the layers as the stage had them. The kernels must keep {@link SumOrder}. */
@@ -104,7 +111,7 @@ public final class Recomputation implements AutoCloseable {
                 file,
                 setup.layers(),
                 StageSettings.of(kernels, setup.contextLength(), CacheFormat.of(setup.cache())),
-                CorrectedModelMark.isMarked(setup.order()) ? Corrections.of(file.header()) : Corrections.NONE);
+                isCorrected(setup) ? Corrections.of(file.header()) : Corrections.NONE);
     }
 
     public int length() {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.NoNumberException;
@@ -17,6 +18,7 @@ import shoal.bridge.kernel.TopLogits;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.internal.Internal;
+import shoal.codec.internal.base.Arithmetic;
 
 /**
  * A range of a model's layers, ready to run. {@link shoal.bridge.model.arch.Architectures} opens it, and the tensor
@@ -38,6 +40,7 @@ public final class Stage implements AutoCloseable {
     private final int rowWidth;
     private final Extras extras;
     private final CacheFormat cacheFormat;
+    private final Arithmetic arithmetic;
     private final StageHelpers helpers = new StageHelpers();
     private volatile int layersHere;
     private @Nullable Stage draftBlock;
@@ -93,11 +96,20 @@ public final class Stage implements AutoCloseable {
             TensorSource source,
             @Nullable Pooling pooling,
             Extras extras) {
-        this(layout, range, compiled, contextLength, memory, source, pooling, extras, CacheFormat.F32);
+        this(
+                layout,
+                range,
+                compiled,
+                contextLength,
+                memory,
+                source,
+                pooling,
+                extras,
+                StageArithmetic.CPU.withCache(CacheFormat.F32.label()));
     }
 
     /**
-     * The same, with the format that the program was compiled for.
+     * The same, with what the program was compiled for.
      *
      * @hidden
      */
@@ -111,8 +123,9 @@ public final class Stage implements AutoCloseable {
             TensorSource source,
             @Nullable Pooling pooling,
             Extras extras,
-            CacheFormat cacheFormat) {
-        this.cacheFormat = cacheFormat;
+            Arithmetic arithmetic) {
+        this.arithmetic = arithmetic;
+        cacheFormat = CacheFormat.of(arithmetic.cache());
         this.layout = layout;
         this.extras = extras;
         inputWidth = layout.rowWidth(range.first());
@@ -194,6 +207,16 @@ public final class Stage implements AutoCloseable {
     @Internal
     public CacheFormat cacheFormat() {
         return cacheFormat;
+    }
+
+    /**
+     * What decides its bits.
+     *
+     * @hidden
+     */
+    @Internal
+    public Arithmetic arithmetic() {
+        return arithmetic;
     }
 
     /** F32 values per row of a later stage's input. */

@@ -2,17 +2,14 @@ package shoal.codec.internal.prefix;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.prefix.Coverage;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixChoice;
@@ -75,13 +72,14 @@ public final class KvCacheDirectory {
         facts.remove(node);
     }
 
-    /** The cache type of all these nodes; null if one has not told it, or if they differ. */
-    public @Nullable String cacheOf(Collection<NodeId> nodes) {
-        List<String> types = nodes.stream()
-                .flatMap(node -> Stream.ofNullable(facts.get(node)))
-                .map(known -> known.getFirst().found.cache())
-                .toList();
-        return types.size() == nodes.size() && Set.copyOf(types).size() == 1 ? types.getFirst() : null;
+    /** Whether the files that a node has offered for this question are of the wanted arithmetic. The node adds its own cache type to a subject. */
+    public boolean offers(NodeId node, Query query, Arithmetic wanted) {
+        return facts.getOrDefault(node, new ArrayDeque<>()).stream()
+                .filter(fact -> fact.query.subject.order().equals(query.subject.order()))
+                .findFirst()
+                .map(fact -> Arithmetic.parse(query.subject.order(), fact.found.cache()))
+                .filter(wanted::equals)
+                .isPresent();
     }
 
     /** What a node has of a prompt: by its latest answer about the most similar one, and then by what it has said since. */

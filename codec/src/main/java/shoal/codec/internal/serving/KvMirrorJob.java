@@ -4,6 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.function.Predicate;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvCacheDirectory;
 import shoal.codec.internal.prefix.KvMessage;
@@ -96,7 +97,9 @@ final class KvMirrorJob {
     private void plan() {
         questions.find(mirror, prefix.scope(), query, isFound -> {
             List<Integer> lengths = transfers.planner.protect(query, stage, mirror);
-            if (isFound && !lengths.isEmpty() && transfers.directory.cacheOf(List.of(stage.node(), mirror)) != null) {
+            if (isFound
+                    && !lengths.isEmpty()
+                    && transfers.directory.offers(mirror, query, Arithmetic.parse(prefix.order()))) {
                 extend(lengths.iterator());
             } else {
                 done.run();

@@ -5,12 +5,12 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvCacheDirectory;
 import shoal.codec.internal.prefix.KvTransferPlanner;
@@ -120,14 +120,16 @@ final class KvRestoreJob {
     }
 
     private void plan() {
-        String cache = transfers.directory.cacheOf(KvTransferScheduler.nodes(prefix));
-        lenders.removeIf(node -> !Objects.equals(cache, transfers.directory.cacheOf(List.of(node))));
-        KvTransferPlanner.Fill best = cache == null ? null : transfers.planner.fill(need, lenders);
+        Arithmetic own = Arithmetic.parse(prefix.order());
+        KvCacheDirectory.Query first = need.queries().getFirst();
+        Arithmetic wanted = Arithmetic.parse(first.subject().order(), own.cache());
+        lenders.removeIf(node -> !prefix.pipeline().runsOn(node) && !transfers.directory.offers(node, first, wanted));
+        KvTransferPlanner.Fill best = transfers.planner.fill(need, lenders);
         if (!unanswered.isEmpty()
                 && (best == null || best.positions() + KvTransferPlanner.LEAST_GAIN <= awaited.most())) {
             return;
         }
-        if (best == null || !listener.reserve(!best.subject().order().equals(prefix.order()))) {
+        if (best == null || !listener.reserve(!best.subject().order().equals(own.textOfOlderNodes()))) {
             end();
             return;
         }

@@ -14,11 +14,10 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.internal.prefix.KvCacheDirectory;
 import shoal.codec.internal.prefix.KvTransferPlanner;
-import shoal.codec.internal.wire.CorrectedModelMark;
-import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.serving.EngineEffect;
@@ -26,7 +25,6 @@ import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.EngineSettings;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Surroundings;
-import shoal.codec.wire.Provenance;
 
 /**
  * Schedules an engine's transfers of KV pages, as requests to the nodes (ADR 72). It has no socket, thread or clock of its own, so the
@@ -60,8 +58,6 @@ public final class KvTransferScheduler implements KvMover {
     /** One entry for each write that is under way. */
     private final List<KvTransferPlanner.Stage> writing = new ArrayList<>();
 
-    /** A rise calls off the writes that are still being prepared. */
-    private int cancellations;
     /** Each pipeline is asked about the same sequence in turn. */
     private @Nullable Hashed hashed;
 
@@ -87,17 +83,15 @@ public final class KvTransferScheduler implements KvMover {
         KvConnector.Wait wait = wish.awaited();
         PrefixMessage.Subject own = subject(prefix, wait.most(), prefix.scope());
         // An inexact conversation goes on with any kernels, and inexact kernels go on with what CPUs have prefilled.
-        List<String> orders = wish.mayBeForeign()
+        Arithmetic arithmetic = Arithmetic.parse(prefix.order());
+        List<Arithmetic> usable = wish.mayBeForeign()
                 ? List.of(
-                        Provenance.of(own.order()).exact()
-                                ? own.order()
-                                : CorrectedModelMark.foreign(network.cpuOrder(), own.order(), false),
-                        CorrectedModelMark.foreign(
-                                Provenance.ANY_INEXACT, own.order(), Int8CacheMark.isMarked(own.order())))
-                : List.of(own.order());
+                        arithmetic.dependsOnBatch() ? arithmetic.onCpus(network.cpuOrder()) : arithmetic,
+                        arithmetic.onAnyKernels())
+                : List.of(arithmetic);
         var queries = new ArrayList<KvCacheDirectory.Query>();
-        orders.forEach(order ->
-                queries.add(new KvCacheDirectory.Query(new PrefixMessage.Subject(model, order, own.pages()), false)));
+        usable.forEach(each -> queries.add(new KvCacheDirectory.Query(
+                new PrefixMessage.Subject(model, each.textOfOlderNodes(), own.pages()), false)));
         if (!prefix.scope().isEmpty()) {
             queries.add(new KvCacheDirectory.Query(subject(prefix, wait.most(), ""), true));
         }
@@ -122,7 +116,11 @@ public final class KvTransferScheduler implements KvMover {
     private PrefixMessage.Subject subject(EngineEffect.Prefix prefix, int positions, String scope) {
         int[] tokens = prefix.prompt().stream().mapToInt(Integer::intValue).toArray();
         return new PrefixMessage.Subject(
-                model, prefix.order(), PageHashes.of(tokens, Math.min(positions, tokens.length - 1), scope));
+                model, orderOf(prefix), PageHashes.of(tokens, Math.min(positions, tokens.length - 1), scope));
+    }
+
+    private static String orderOf(EngineEffect.Prefix prefix) {
+        return Arithmetic.parse(prefix.order()).textOfOlderNodes();
     }
 
     static List<KvTransferPlanner.Stage> stages(EngineEffect.Prefix prefix) {
@@ -154,21 +152,11 @@ public final class KvTransferScheduler implements KvMover {
         }
     }
 
-    /** Stages with different cache types keep nothing, since their files would be labelled wrongly. */
     @Override
     public void protect(EngineEffect.KeepPrefix wish, int positions, boolean hasStates) {
         EngineEffect.Prefix prefix = wish.prefix();
         var query = new KvCacheDirectory.Query(subject(prefix, positions, prefix.scope()), false);
-        List<NodeId> unknown = nodes(prefix).stream()
-                .filter(node -> directory.cacheOf(List.of(node)) == null)
-                .toList();
-        int cancellationsBefore = cancellations;
-        Runnable told = PendingKvRequests.afterAll(unknown.size(), () -> {
-            if (cancellations == cancellationsBefore && directory.cacheOf(nodes(prefix)) != null) {
-                stages(prefix).forEach(stage -> protect(wish, query, stage, hasStates));
-            }
-        });
-        unknown.forEach(node -> questions.find(node, prefix.scope(), query, _ -> told.run()));
+        stages(prefix).forEach(stage -> protect(wish, query, stage, hasStates));
     }
 
     private void protect(
@@ -233,7 +221,7 @@ public final class KvTransferScheduler implements KvMover {
                     prefix.prompt(),
                     subject(prefix, Integer.MAX_VALUE, prefix.scope()).pages());
         }
-        var query = new KvCacheDirectory.Query(new PrefixMessage.Subject(model, prefix.order(), hashed.pages), false);
+        var query = new KvCacheDirectory.Query(new PrefixMessage.Subject(model, orderOf(prefix), hashed.pages), false);
         return stages(prefix).stream()
                 .mapToInt(stage -> directory.longest(stage.node(), query, stage.layers()))
                 .min()
@@ -251,17 +239,6 @@ public final class KvTransferScheduler implements KvMover {
                 done);
     }
 
-    /** Tells whether these nodes have one type of KV cache under this order. That tells only int8 from the others, and each changes the bits. */
-    public void compareCaches(List<NodeId> nodes, String order, Consumer<Boolean> areAlike) {
-        var any = new KvCacheDirectory.Query(
-                new PrefixMessage.Subject(
-                        model, order, PageHashes.of(new int[PageHashes.PAGE_POSITIONS], PageHashes.PAGE_POSITIONS)),
-                false);
-        Runnable told =
-                PendingKvRequests.afterAll(nodes.size(), () -> areAlike.accept(directory.cacheOf(nodes) != null));
-        nodes.forEach(node -> questions.find(node, "", any, _ -> told.run()));
-    }
-
     boolean isLost(NodeId node) {
         lostNanos.values().removeIf(nanos -> clock.getAsLong() - nanos > SILENT_NANOS);
         return lostNanos.containsKey(node);
@@ -277,7 +254,7 @@ public final class KvTransferScheduler implements KvMover {
 
     @Override
     public void cancelCopies(Predicate<String> scopes) {
-        cancellations++;
+
         hashed = null;
         evacuation.cancel(scopes);
 

@@ -5,7 +5,10 @@ import java.util.Locale;
 /** The features that came after the released {@link shoal.codec.wire.Feature}s. A hello announces all of them, in the same list. */
 public enum ProtocolExtension {
     /** The sender takes the messages about KV caches from number 64 on. */
-    KV;
+    KV,
+
+    /** The sender names each type of KV cache in the order of its KV backups, and expects the same. */
+    ARITHMETIC;
 
     public String text() {
         return name().toLowerCase(Locale.ROOT);

@@ -74,9 +74,9 @@ final class KvCounts {
         }
     }
 
-    void written(PrefixMessage.Subject subject, List<Long> entries) {
+    void written(PrefixMessage.Subject subject, String cache, List<Long> entries) {
         Violation.unless(
-                !subject.order().equals(Scenario.Host.USUAL_ORDER)
+                !subject.kind(cache).arithmetic().text().equals(Scenario.Host.USUAL_ORDER)
                         || exact.getOrDefault(subject.pages().hashes().getLast(), entries.getLast())
                                 .equals(entries.getLast())
                         || cluster.hasLiar(),

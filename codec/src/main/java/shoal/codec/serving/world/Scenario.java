@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.member.ControlPlane;
 
 /**
@@ -28,11 +29,23 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
     /**
      * @param layers how many it has memory for; 0 if it runs no node
      * @param older whether its node knows no leases and no running ahead
-     * @param order of its sums
+     * @param order the text of its arithmetic
      */
     record Host(
             String name, int layers, boolean coordinates, boolean older, boolean stranger, boolean lies, String order) {
         static final String USUAL_ORDER = "cpu";
+
+        /** Hosts that differ have these in turn. */
+        private static final List<String> OTHER_ORDERS = List.of("gpu", USUAL_ORDER + ", q8_0 cache");
+
+        String cache() {
+            return Arithmetic.parse(order).cache();
+        }
+
+        /** As in {@link HashModel#append}, where 1 is a lie. */
+        int error() {
+            return order.equals(USUAL_ORDER) ? 0 : 2 + OTHER_ORDERS.indexOf(order);
+        }
 
         @Override
         public String toString() {
@@ -161,7 +174,9 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
                     older,
                     stranger,
                     hosts.size() == 2 && traits.contains(Trait.HELD_AUDITS) && random.nextBoolean(),
-                    traits.contains(Trait.OTHER_ORDERS) && random.nextInt(3) == 0 ? "gpu" : Host.USUAL_ORDER));
+                    traits.contains(Trait.OTHER_ORDERS) && random.nextInt(3) == 0
+                            ? Host.OTHER_ORDERS.get(hosts.size() % 2)
+                            : Host.USUAL_ORDER));
         }
         return hosts;
     }

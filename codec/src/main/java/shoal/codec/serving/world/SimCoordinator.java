@@ -275,6 +275,11 @@ final class SimCoordinator extends SimSurroundings {
     }
 
     @Override
+    public boolean computeAlike(NodeId one, NodeId other) {
+        return cluster.host(one).spec.order().equals(cluster.host(other).spec.order());
+    }
+
+    @Override
     public boolean mayHaveInexactHelpers(Set<NodeId> computing) {
         return mayBeHelped && computing.contains(cluster.hosts.getFirst().id);
     }

@@ -155,7 +155,7 @@ final class SimKvDisk {
         if (!makeRoom(subject, layers, from, isMirror)) {
             return false;
         }
-        host.cluster.kv.written(subject, entries);
+        host.cluster.kv.written(subject, host.spec.cache(), entries);
         var file = new File(entries, sizes.kvBytes(layers, entries.size()));
         file.isMirror = isMirror;
         file.usedNanos = host.cluster.simulation.nowNanos();
@@ -167,7 +167,7 @@ final class SimKvDisk {
         files.put(
                 file,
                 new PrefixHeader(
-                        subject.kind(SimKvNode.CACHE),
+                        subject.kind(host.spec.cache()),
                         layers,
                         subject.pages().from(from),
                         List.of(),

@@ -28,7 +28,7 @@ import shoal.codec.wire.Frame;
 
 /** Answers questions about KV pages as a node does. Pages take their time on its disk and its link. */
 final class SimKvNode {
-    static final String CACHE = "f16";
+
     private static final long LOAN_NANOS = Duration.ofMinutes(15).toNanos();
     private static final double WORD_SECONDS = 5;
 
@@ -103,9 +103,9 @@ final class SimKvNode {
             case PrefixMessage.Find(var subject) -> {
                 node.backups.advanceMirrors(true);
                 foundNanos = Math.min(foundNanos, cluster.simulation.nowNanos());
-                asker.answer(new PrefixMessage.Found(CACHE, disk.coverages(subject)));
+                asker.answer(new PrefixMessage.Found(host.spec.cache(), disk.coverages(subject)));
             }
-            case PrefixMessage.FindMade _ -> asker.answer(new PrefixMessage.Found(CACHE, List.of()));
+            case PrefixMessage.FindMade _ -> asker.answer(new PrefixMessage.Found(host.spec.cache(), List.of()));
             case PrefixMessage.Lacks(var subject, var layers) ->
                 asker.answer(new PrefixMessage.Held(disk.continuation(subject, layers)));
             case PrefixMessage.Lend(var subject, var layers) -> lend(subject, layers, 0, asker);

@@ -353,9 +353,7 @@ final class SimNode {
             inTurn(nanos, () -> {
                 stage.unfinished--;
                 cluster.worked();
-                stage.model.error = host.spec.lies() || cluster.isHelped(host)
-                        ? 1
-                        : host.spec.order().equals(Scenario.Host.USUAL_ORDER) ? 0 : 2;
+                stage.model.error = host.spec.lies() || cluster.isHelped(host) ? 1 : host.spec.error();
                 stage.model.take(frame, micros, out -> pass(stage, out), out -> tell(stage, out));
                 if (host.spec.older() || host.spec.stranger()) {
                     cluster.reach(host.spec.older() ? Scenario.Trait.OLDER_PEERS : Scenario.Trait.PRIVATE_LAYERS);

@@ -6,6 +6,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.internal.model.Corrections;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageProgram;
@@ -25,6 +26,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.internal.Internal;
+import shoal.codec.internal.base.Arithmetic;
 
 /** Finds the architecture of a file, and opens its layers as a {@link Stage}. */
 public final class Architectures {
@@ -165,6 +167,8 @@ public final class Architectures {
                         source, layout, StageSettings.of(settings.kernels(), contextLength, format))
                 .of(range, weights);
         CompiledStage compiled = settings.kernels().compile(program.withCacheFormat(format));
-        return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras, format);
+        Arithmetic arithmetic =
+                StageArithmetic.of(settings.kernels(), compiled, range, header, contextLength, format, corrections);
+        return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras, arithmetic);
     }
 }

@@ -3,6 +3,7 @@ package shoal.bridge.model.arch;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.Stage;
@@ -77,7 +78,8 @@ record StageExtras(TensorSource source, ModelLayout layout, StageSettings settin
                     source,
                     null,
                     Stage.Extras.NONE,
-                    settings.cacheFormat());
+                    StageArithmetic.of(settings.kernels())
+                            .withCache(settings.cacheFormat().label()));
         } catch (IllegalArgumentException noRoom) {
             LOG.log(System.Logger.Level.WARNING, withoutDraft(noRoom.getMessage()));
             return null;

@@ -67,6 +67,7 @@ final class ClusterInfoRoutes {
                 entry.put("epoch", node.epoch().number());
             }
             entry.put("state", node.state()).put("kernels", node.kernels()).put("name", node.name());
+            entry.put("differs", state.differences().get(node.node()));
             MachineJson.write(entry, node);
             ArrayNode stages = entry.putArray("stages");
             node.stages().forEach(range -> stages.add(layers(range)));

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,6 +17,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.StatusMessage;
+import tools.jackson.databind.json.JsonMapper;
 
 /** A swarm's nodes keep one type of KV cache, which follows what all of them can do. */
 @Timeout(300)
@@ -75,6 +77,38 @@ class CacheChoiceSwarmTest {
             swarm.assertAnswers(TOKENS, HOT, () -> Thread.ofPlatform().start(joining));
             joining.get();
             swarm.log.awaitLine("layers 0-7: the KV cache is f16 from now on");
+        }
+    }
+
+    @Test
+    void aFailoverPrefersTheSpareWithTheSameCacheAndStatusNamesTheOther() throws Exception {
+        try (var swarm = new SmallSwarm(directory)) {
+            swarm.start(Role.NODE, "first", "compute.cache=f16");
+            swarm.start(Role.COORDINATOR, "coordinator");
+            swarm.awaitReady("first");
+            swarm.node("odd", 25, "compute.cache=q8_0");
+            swarm.log.awaitLine(swarm.id("odd").toShortHex() + " stands by for layers 0-7");
+            swarm.node("alike", 25);
+            swarm.log.awaitLine(swarm.id("alike").toShortHex() + " stands by for layers 0-7");
+
+            var differences = new HashMap<String, String>();
+            JsonMapper.shared()
+                    .readTree(swarm.http("/v1/shoal/nodes", ""))
+                    .path("nodes")
+                    .valueStream()
+                    .filter(node -> node.path("differs").isString())
+                    .forEach(node -> differences.put(
+                            node.path("id").asString(), node.path("differs").asString()));
+            assertEquals(
+                    Map.of(
+                            swarm.id("odd").toHex(),
+                            "it computes with a KV cache of q8_0 instead of f16, so an answer that it shares or takes over is not exact."
+                                    + " For equal bits, run there: shoal config set compute.cache auto"),
+                    differences);
+
+            swarm.cache = CacheFormat.F16;
+            swarm.assertAnswers(TOKENS, HOT, () -> swarm.end("first"));
+            swarm.awaitReady("alike");
         }
     }
 

@@ -26,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -48,7 +49,6 @@ import shoal.verticles.client.BlockingWait;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.pieces.CapturedLog;
 import shoal.verticles.prefix.RemotePrefillClient;
 import shoal.verticles.quic.QuicEndpoint;
@@ -200,7 +200,7 @@ class KeptPrefixSwarmTest {
             for (Hash256 root :
                     List.of(new FileHasher(BlockHasher.plain()).hash(model).piecesRoot(), Hash256.ZERO)) {
                 var outcomes = new ArrayList<RemotePrefillClient.Outcome>();
-                var kind = new StateKind(root, StageRegistry.orderOf(kernels), cache.label());
+                var kind = new StateKind(root, StageArithmetic.of(kernels).text(), cache.label());
                 generator.takePromptsFrom(new RemotePrefillClient(
                                 () -> client.connect(rendezvous),
                                 generator.onlyStage(),

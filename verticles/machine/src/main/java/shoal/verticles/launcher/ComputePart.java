@@ -148,7 +148,7 @@ final class ComputePart {
         var all = new ArrayList<Deployable>(List.of(
                 quic.beside(new InferenceStageVerticle(probed, bus, profile, host).tracedBy(machine.tracer())),
                 new AuditVerticle(quic, bus, profile, files, probes.kernels()),
-                new RemotePrefillVerticle(quic, bus, profile, host.order()),
+                new RemotePrefillVerticle(quic, bus, profile, true),
                 quic.beside(new HoldersVerticle(quic, bus, profile, files, host.experts())),
                 new PrefixVerticle(probed, bus, profile, files, caches.store()),
                 new ShardLoaderVerticle(environment, quic, bus, profile, files, host.experts()),

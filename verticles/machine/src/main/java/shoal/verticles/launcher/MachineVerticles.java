@@ -139,7 +139,7 @@ final class MachineVerticles {
     /** A machine that computes no layers still passes prefills on, hands out experts from its disk, or audits. */
     List<Deployable> withoutCompute(UnaryOperator<Kernels> aroundKernels) {
         var all = new ArrayList<Deployable>();
-        all.add(new RemotePrefillVerticle(quic, bus, profile, null));
+        all.add(new RemotePrefillVerticle(quic, bus, profile, false));
         if (machine.has(Part.SEEDER)) {
             all.add(quic.beside(new HoldersVerticle(quic, bus, profile, files, null)));
         }

@@ -18,6 +18,7 @@ import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.SocketBuffers;
+import tools.jackson.databind.JsonNode;
 
 /** What keeps a machine from its full speed or from its network, and that only its user can mend. {@code status} shows it for each member. */
 final class MachineWarnings {
@@ -28,6 +29,9 @@ final class MachineWarnings {
     private static final int MOST_TEXTS = 6;
 
     private static final int MOST_CHARACTERS = 300;
+
+    /** A node that has joined with a profile has no name. */
+    private static final int SHORT_ID = 9;
 
     private final Machine machine;
     private final Machine.Running node;
@@ -58,6 +62,20 @@ final class MachineWarnings {
                             .flatMap(each -> each.result().stream())
                             .toList());
         });
+    }
+
+    /** Adds the machines that compute other bits than the rest. @param models as {@link SwarmView#models} */
+    static List<Reply.Warning> withDifferences(List<Reply.Warning> warnings, List<JsonNode> models) {
+        Stream<Reply.Warning> differences = models.stream()
+                .flatMap(model -> model.path("nodes").valueStream())
+                .filter(node -> node.path("differs").isString())
+                .map(node -> new Reply.Warning(
+                        node.path("name").asString("").isEmpty()
+                                ? Bounds.abridge(node.path("id").asString(""), SHORT_ID)
+                                : node.path("name").asString(),
+                        Bounds.abridge(node.path("differs").asString(), 2 * MOST_CHARACTERS)))
+                .distinct();
+        return Stream.concat(warnings.stream(), differences).toList();
     }
 
     private Future<Reply.Warnings> ask(Reply.Roster roster, Reply.Member member, List<PeerConnection> connected) {

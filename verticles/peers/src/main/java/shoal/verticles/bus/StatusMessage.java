@@ -29,6 +29,7 @@ public interface StatusMessage {
      * @param nodes the machines that answered just now
      * @param waitsForNodes whether it cannot become ready until another machine joins
      * @param leads whether this process coordinates the model
+     * @param differences for each node that computes other bits than most, in what it differs and the remedy
      */
     record SwarmState(
             @Nullable String model,
@@ -42,7 +43,8 @@ public interface StatusMessage {
             ProofMessage.AuditState audits,
             List<GroupState> groups,
             boolean leads,
-            List<PromptProgress> prompts) {
+            List<PromptProgress> prompts,
+            Map<NodeId, String> differences) {
         public SwarmState(
                 @Nullable String model,
                 @Nullable ModelFacts facts,
@@ -63,7 +65,8 @@ public interface StatusMessage {
                     ProofMessage.AuditState.NONE,
                     List.of(),
                     accepting,
-                    List.of());
+                    List.of(),
+                    Map.of());
         }
     }
 

@@ -30,6 +30,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.groups.TensorParallelTrust;
 import shoal.verticles.coordinator.model.DraftThread;
 import shoal.verticles.coordinator.model.EmbeddingPreprocessor;
+import shoal.verticles.coordinator.model.NodeArithmetics;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.coordinator.placement.PrefillNodeFinder;
@@ -47,6 +48,7 @@ record CoordinatorLookups(
         DraftThread drafts,
         PrefillNodeFinder prefillNodes,
         QuicKvTransport caches,
+        NodeArithmetics arithmetics,
         IntSupplier reach)
         implements Surroundings {
     private static final Duration STALL = Duration.ofSeconds(60);
@@ -163,6 +165,16 @@ record CoordinatorLookups(
         return members.working().stream()
                 .anyMatch(
                         each -> each.node().equals(node) && each.architectures().contains(Abilities.SHARED_PAGES));
+    }
+
+    @Override
+    public boolean computeAlike(NodeId one, NodeId other) {
+        return arithmetics.computeAlike(model, one, other);
+    }
+
+    @Override
+    public boolean hasMetUnnamedCache() {
+        return arithmetics.hasMetUnnamedCache();
     }
 
     @Override

@@ -154,14 +154,17 @@ public final class CoordinatorVerticle extends VerticleBase {
     public Future<?> start() {
         driver = new CoordinatorDriver(vertx);
         cache = new KvCacheTypeUpdater(
-                new KvCacheTypeSelector(profile.compute().cache(), hasOlderMembers), driver, () -> loading.rejoin());
+                new KvCacheTypeSelector(profile.compute().cache(), hasOlderMembers),
+                endpoint,
+                driver,
+                () -> loading.rejoin());
         cache.watchCoordinators(endpoint, profile.cluster().name());
         var commands = new NodeCommandClient(bus, endpoint.nodeId(), cache.choice::isInt8);
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, origin);
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin);
         upkeep = new PlacementDriver(endpoint, bus, profile, commands, finder, orders, cache, driver);
         journal = new JournalReplicationStreams(endpoint, bus, profile, preset, driver);
-        stages = new CoordinatorStageStreams(endpoint, commands, driver);
+        stages = new CoordinatorStageStreams(endpoint, commands, driver, cache::complete);
         var prediction = new ExpertPrediction(vertx, profile, driver, stages);
         Audits audits = upkeep.audits();
         engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), prediction, drafts, tracer);
@@ -182,7 +185,16 @@ public final class CoordinatorVerticle extends VerticleBase {
                 driver::model,
                 driver::ready,
                 this::groups);
-        new StatusReporter(profile, driver, status, audits, prediction.paging(), projectors, this::groups).answer(bus);
+        new StatusReporter(
+                        profile,
+                        driver,
+                        status,
+                        audits,
+                        prediction.paging(),
+                        projectors,
+                        cache.arithmetics,
+                        this::groups)
+                .answer(bus);
         bus.answerLocally(BusAddresses.PLAN, wish -> upkeep.plan(wish.sequences()));
         bus.answerLocally(
                 BusAddresses.PROOF,
@@ -282,6 +294,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 drafts,
                 new PrefillNodeFinder(model, profile, cache.choice),
                 upkeep.prefixes(),
+                cache.arithmetics,
                 upkeep::longestContext);
         var siblings = new DraftModelFinder(vertx, bus, profile.compute(), model, drafts);
         boolean wantsSibling = profile.coordinator().drafting() && !drafts.hasModel() && model.embedder() == null;
@@ -294,7 +307,7 @@ public final class CoordinatorVerticle extends VerticleBase {
             boolean rests = driver.state() instanceof Coordinator state
                     && state.ready() != null
                     && !state.upkeep().looksForBetter();
-            if (!rests || ++restSeconds % REVIEW_SECONDS_AT_REST == 0) {
+            if (!rests || cache.isWaiting() || ++restSeconds % REVIEW_SECONDS_AT_REST == 0) {
                 cache.review();
                 upkeep.reviewContext();
                 loading.report();

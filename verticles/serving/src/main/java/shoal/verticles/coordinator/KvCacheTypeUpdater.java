@@ -1,29 +1,44 @@
 package shoal.verticles.coordinator;
 
+import io.vertx.core.Future;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.EngineInput;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
+import shoal.verticles.coordinator.model.NodeArithmetics;
+import shoal.verticles.coordinator.model.NodeArithmetics.OlderNode;
 import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.prefixes.OlderNodeProbe;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Keeps a coordinator's {@link KvCacheTypeSelector} up to date, but never changes it under a running answer. One event loop. */
+/**
+ * Keeps a coordinator's {@link KvCacheTypeSelector} and {@link NodeArithmetics} up to date. It never changes the choice under a running
+ * answer, but has the coordinator make an idle moment. One event loop.
+ */
 final class KvCacheTypeUpdater {
     private static final Logger LOG = LoggerFactory.getLogger(KvCacheTypeUpdater.class);
 
     final KvCacheTypeSelector choice;
+    final NodeArithmetics arithmetics;
 
+    private final OlderNodeProbe probe;
     private final CoordinatorDriver driver;
     private final Runnable rejoin;
     private boolean hasStages;
+    private boolean isWaiting;
     private String toldObstacle = "";
 
     /** @param rejoin has the stages set up anew */
-    KvCacheTypeUpdater(KvCacheTypeSelector choice, CoordinatorDriver driver, Runnable rejoin) {
+    KvCacheTypeUpdater(KvCacheTypeSelector choice, PeerNetwork peers, CoordinatorDriver driver, Runnable rejoin) {
+        arithmetics = new NodeArithmetics(choice);
+        probe = new OlderNodeProbe(peers);
         this.choice = choice;
         this.driver = driver;
         this.rejoin = rejoin;
@@ -40,9 +55,30 @@ final class KvCacheTypeUpdater {
     }
 
     void heard(Result.Capabilities node) {
+        arithmetics.heard(node);
+        if (NodeArithmetics.isOlder(node)) {
+            learn(node.node());
+        }
         if (choice.heard(node)) {
             review();
         }
+    }
+
+    private Future<Optional<OlderNode>> learn(NodeId node) {
+        return probe.ask(node).onSuccess(older -> older.ifPresent(told -> arithmetics.heard(node, told)));
+    }
+
+    /** Adds to a node's answer what an older version leaves out of its arithmetic. */
+    Future<Result.TaskAccepted> complete(NodeId node, Result.TaskAccepted task) {
+        return learn(node)
+                .map(older -> older.map(told -> NodeArithmetics.complete(
+                                task, node, told, driver.knownModel().shortRopeContext()))
+                        .orElse(task));
+    }
+
+    /** Whether a change of the choice waits, so that {@link #review} should be called often. */
+    boolean isWaiting() {
+        return isWaiting;
     }
 
     /** Nodes are about to get their tasks. */
@@ -55,7 +91,13 @@ final class KvCacheTypeUpdater {
             return;
         }
         hasStages &= driver.engine() != null;
-        if (hasStages && (driver.ready() == null || state.requestCount() > 0)) {
+        boolean wasWaiting = isWaiting;
+        isWaiting = hasStages && choice.isOutdated(model);
+        state.awaitIdle(isWaiting);
+        if (isWaiting != wasWaiting) {
+            driver.feed(new EngineInput.Tick());
+        }
+        if (hasStages && !state.isIdle()) {
             return;
         }
         if (choice.review(model) && hasStages) {

@@ -20,7 +20,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -228,8 +228,10 @@ public final class GroupVerticle extends VerticleBase {
     /** What a leader and its helpers compare. A corrected model has the steps of Shoal 0.5, and other numbers. */
     static Hash256 agreement(Hash256 schedule, Gguf header) {
         return Corrections.applyTo(header)
-                ? Hash256.sha256(
-                        CorrectedModelMark.marked(schedule.toHex(), true).getBytes(StandardCharsets.UTF_8))
+                ? Hash256.sha256(Arithmetic.parse(schedule.toHex())
+                        .withCorrected(Arithmetic.Corrected.YES)
+                        .text()
+                        .getBytes(StandardCharsets.UTF_8))
                 : schedule;
     }
 

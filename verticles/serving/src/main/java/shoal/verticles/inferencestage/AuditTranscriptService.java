@@ -67,8 +67,7 @@ record AuditTranscriptService(PeerNetwork endpoint, Profile profile, StageRegist
                         question,
                         task.term().model(),
                         file,
-                        StageRegistry.orderOf(
-                                host.order(), stage.stage().source().header()),
+                        stage.stage().arithmetic().textInClaims(),
                         stage.stage().cacheFormat());
     }
 

@@ -35,7 +35,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.serving.Terms;
 import shoal.codec.wire.BatchHead;
@@ -401,16 +401,14 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
         if (known == null
                 && !(stage.isFirst() && stage.isLast())
-                && CorrectedModelMark.isMarked(host.orderOf(stage))
+                && stage.arithmetic().corrected() == Arithmetic.Corrected.YES
                 && !ways.coordinator().peer().has(ProtocolExtension.KV)) {
             // Such a coordinator cannot tell that its stages differ.
             LOG.warn("the coordinator runs Shoal 0.5 or older, which computes this model otherwise than its publisher;"
                     + " answers may mix both ways until all machines are upgraded");
         }
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
-        KvBackupSender copies = known != null
-                ? known.copies()
-                : new KvBackupSender(vertx, endpoint, compute, runs, host.orderOf(stage));
+        KvBackupSender copies = known != null ? known.copies() : new KvBackupSender(vertx, endpoint, compute, runs);
         members.put(
                 key,
                 new Member(
@@ -430,7 +428,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                             true,
                             room.pages(),
                             fresh,
-                            host.orderOf(stage),
+                            stage.arithmetic().text(),
                             0,
                             fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
                             room.contextLength(),

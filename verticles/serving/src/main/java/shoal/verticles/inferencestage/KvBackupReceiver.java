@@ -10,9 +10,9 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.prefix.KvBackupSource;
 import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
@@ -80,22 +80,24 @@ final class KvBackupReceiver {
         }
     }
 
-    /** Backups from kernels that sum in another order are refused. A spare gets no task, so its KV cache follows that of its stage here. */
+    /** Backups of another arithmetic are refused. A spare gets no task, so its KV cache follows that of its stage here. */
     private void shelve(Hash256 shard, LayerRange layers, String order, Runnable done, Consumer<Stage> put) {
         Stage stage = host.find(shard, layers);
-        boolean int8 = Int8CacheMark.isMarked(order);
+        boolean int8 = Arithmetic.parse(order).cache().equals(Arithmetic.INT8);
         boolean switches = stage != null
                 && !host.hasCache(stage, int8)
-                && Int8CacheMark.unmarked(order).equals(Int8CacheMark.unmarked(host.orderOf(stage)))
+                && order.equals(stage.arithmetic()
+                        .withCache(int8 ? Arithmetic.INT8 : Arithmetic.F16)
+                        .text())
                 && stream.peer().isTrusted()
                 && !isInUse.test(stage);
-        if (stage == null || !switches && !order.equals(host.orderOf(stage))) {
+        if (stage == null || !switches && !isOf(stage, order)) {
             done.run();
             stream.refuse(
                     ErrorCode.UNSUPPORTED,
                     stage == null
                             ? "layers " + layers + " are not loaded here"
-                            : "numbers are added in the order " + host.orderOf(stage) + " here, not " + order);
+                            : "the arithmetic here is '" + stage.arithmetic().text() + "', not '" + order + "'");
             return;
         }
         compute.run(() -> {
@@ -103,7 +105,7 @@ final class KvBackupReceiver {
                         store.drop(stage);
                         host.reopen(stage, int8);
                     }
-                    if (host.findOpen(shard, layers) instanceof Stage now && order.equals(host.orderOf(now))) {
+                    if (host.findOpen(shard, layers) instanceof Stage now && isOf(now, order)) {
                         put.accept(now);
                     }
                     return null;
@@ -112,6 +114,10 @@ final class KvBackupReceiver {
                 .onFailure(failure -> stream.refuse(
                         ErrorCode.MALFORMED,
                         Bounds.abridge(String.valueOf(failure.getMessage()), Frame.MAX_MESSAGE_CHARACTERS)));
+    }
+
+    private boolean isOf(Stage stage, String order) {
+        return order.equals(KvBackupSender.orderFor(stream.peer(), stage.arithmetic()));
     }
 
     /** The stage sends nothing more. */

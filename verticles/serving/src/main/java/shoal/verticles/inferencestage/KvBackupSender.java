@@ -9,10 +9,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
+import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
@@ -39,7 +41,7 @@ final class KvBackupSender {
     private final PeerNetwork endpoint;
     private final ComputeThread compute;
     private final PipelineStage stage;
-    private final String order;
+
     private @Nullable Contact target;
     private volatile @Nullable KvBackupStream stream;
     private boolean busy;
@@ -50,13 +52,11 @@ final class KvBackupSender {
     /** For the computing thread's next turn, in order. */
     private final Queue<Runnable> told = new ConcurrentLinkedQueue<>();
 
-    /** @param order in which the kernels here add numbers */
-    KvBackupSender(Vertx vertx, PeerNetwork endpoint, ComputeThread compute, PipelineStage stage, String order) {
+    KvBackupSender(Vertx vertx, PeerNetwork endpoint, ComputeThread compute, PipelineStage stage) {
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.compute = compute;
         this.stage = stage;
-        this.order = order;
     }
 
     /** This node stands by from now on; null for none. */
@@ -138,6 +138,11 @@ final class KvBackupSender {
         }
     }
 
+    /** How KV backups name their arithmetic between this node and a peer. An older one tells other caches by the size of their pages. */
+    static String orderFor(PeerConnection peer, Arithmetic arithmetic) {
+        return peer.has(ProtocolExtension.ARITHMETIC) ? arithmetic.text() : arithmetic.textOfOlderNodes();
+    }
+
     /** Sends what is new, if nothing is under way. */
     void look(Command.ExecuteTask task) {
         KvBackupStream open = stream;
@@ -151,7 +156,7 @@ final class KvBackupSender {
                     catchUp();
                     return stage.nextCopies(
                             task,
-                            order,
+                            orderFor(open.peer(), stage.stage().arithmetic()),
                             stream != open
                                     ? 0
                                     : Math.clamp(

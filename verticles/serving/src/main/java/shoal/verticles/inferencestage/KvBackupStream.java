@@ -12,6 +12,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
+import shoal.verticles.peer.PeerConnection;
 
 /** The stream from a stage to its spare. Across a network it forms no queue, if the spare knows slices. One event loop. */
 final class KvBackupStream {
@@ -46,6 +47,10 @@ final class KvBackupStream {
             stop();
             closed.run();
         });
+    }
+
+    PeerConnection peer() {
+        return stream.peer();
     }
 
     /** The frames' bulk buffers must stay as they are until the future completes. */

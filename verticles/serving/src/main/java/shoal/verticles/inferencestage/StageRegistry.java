@@ -20,11 +20,10 @@ import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.internal.model.CacheSetting;
-import shoal.bridge.internal.model.Corrections;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.GroupLeader;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.ModelLayout;
@@ -46,11 +45,8 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
-import shoal.codec.internal.wire.CorrectedModelMark;
-import shoal.codec.internal.wire.Int8CacheMark;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Provenance;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -69,7 +65,7 @@ public final class StageRegistry implements AutoCloseable {
     private final Kernels kernels;
     private final String kernelsName;
     private final NodeDevices devices;
-    private final String order;
+    private final int contextLength;
     private final CacheSetting cacheSetting;
     private final int threads;
     private final NodeMemoryBudget memory;
@@ -172,7 +168,7 @@ public final class StageRegistry implements AutoCloseable {
                 devices,
                 () -> open,
                 this::requireSound);
-        order = orderOf(kernels);
+        contextLength = compute.contextLength();
         cacheSetting = CacheSetting.of(compute.cache());
         threads = settings.threads();
         memory = new NodeMemoryBudget(compute, devices.dedicatedBytes());
@@ -181,7 +177,10 @@ public final class StageRegistry implements AutoCloseable {
         experts = new NodeExperts(
                 compute,
                 new NodeExperts.Machine(
-                        paging, orderOf(paging), machineMemoryBytes(), () -> memory.freeMainBytes(open)));
+                        paging,
+                        StageArithmetic.of(paging).text(),
+                        machineMemoryBytes(),
+                        () -> memory.freeMainBytes(open)));
         if (cacheSetting.needsProcessor() && !CacheFormat.allowInt8(kernels)) {
             kernels.close();
             throw new ProfileException("compute.cache=" + compute.cache() + " needs the CPU, and " + kernelsName
@@ -288,28 +287,6 @@ public final class StageRegistry implements AutoCloseable {
         return devices.offloading();
     }
 
-    /** Nodes that name the same order of sums compute the same bits. */
-    public String order() {
-        return order;
-    }
-
-    /** The same for one model. */
-    public static String orderOf(String ofKernels, Gguf header) {
-        return CorrectedModelMark.marked(ofKernels, Corrections.applyTo(header));
-    }
-
-    /** The same with the mark of the stage's KV cache. */
-    String orderOf(Stage stage) {
-        return Int8CacheMark.marked(orderOf(order, stage.source().header()), stage.cacheFormat() == CacheFormat.INT8);
-    }
-
-    /** The same for kernels outside a node. */
-    public static String orderOf(Kernels kernels) {
-        return kernels.keepsSumOrder()
-                ? SumOrder.NAME
-                : (kernels.dependsOnBatch() ? Provenance.BY_BATCH : "") + kernels.name();
-    }
-
     /** Whether a stage computes with this file. It does not block. */
     boolean reads(Stage stage, Hash256 file) {
         return usable().stream()
@@ -387,6 +364,8 @@ public final class StageRegistry implements AutoCloseable {
     public List<String> architectures() {
         var all = new ArrayList<>(Architectures.names());
         all.addAll(Abilities.LISTED);
+        all.add(Abilities.CACHE_SETTING + cacheSetting.label());
+        all.add(Abilities.CONTEXT_SETTING + contextLength);
         if (kernels.sharesMemoryWithSections()) {
             all.add(Abilities.SHARED_PAGES);
         }

@@ -22,7 +22,7 @@ import shoal.bridge.prefix.PrefillReceiver;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.prefix.PrefillChoice;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
@@ -126,10 +126,13 @@ public final class RemotePrefillClient implements PromptSource {
             if (!offer.kind().model().equals(kind.get().model()) || offer.mostTokens() < tokens.length) {
                 throw new IOException("it takes only " + offer.mostTokens() + " tokens of its model");
             }
-            if (CorrectedModelMark.isMarked(offer.kind().order())
-                    != CorrectedModelMark.isMarked(kind.get().order())) {
+            Arithmetic ours = kind.get().arithmetic();
+            Arithmetic there = offer.kind().arithmetic();
+            if (!there.differsOnlyInRounding(ours)) {
                 throw new IOException(
-                        "its version of Shoal computes this model otherwise than the publisher. Upgrade it");
+                        there.corrected() != ours.corrected()
+                                ? "its version of Shoal computes this model otherwise than the publisher. Upgrade it"
+                                : "its context gives this model another RoPE. Set the same context on both");
             }
             CacheFormat type = sent == CacheFormat.INT8 && !line.knowsInt8() ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(
@@ -150,9 +153,7 @@ public final class RemotePrefillClient implements PromptSource {
             }
             // A CPU that is asked for int8 computes in int8, whatever it offers.
             exact = type == CacheFormat.of(own.shape())
-                    && (type == CacheFormat.INT8
-                            ? offer.kind().order().equals(kind.get().order())
-                            : offer.kind().equals(kind.get()));
+                    && ours.equals(type == CacheFormat.INT8 ? there.withCache(Arithmetic.INT8) : there);
             long begun = System.nanoTime();
             line.send(new PrefillMessage.Read(
                     type.label(), Arrays.stream(tokens).boxed().toList()));

@@ -14,13 +14,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.PrefillReader;
 import shoal.bridge.prefix.WholeModel;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
@@ -52,19 +50,19 @@ public final class RemotePrefillVerticle extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
-    private final @Nullable String order;
+    private final boolean computes;
     private final Map<Hash256, Future<Long>> speeds = new HashMap<>();
     private WorkerExecutor worker;
     private int streams;
     private boolean prefilling;
 
-    /** @param order of this process's kernels; null if it computes nothing */
+    /** @param computes whether this process has kernels */
     @SuppressWarnings("NullAway.Init") // The worker is made when the verticle starts.
-    public RemotePrefillVerticle(PeerNetwork peers, CommandBus bus, Profile profile, @Nullable String order) {
+    public RemotePrefillVerticle(PeerNetwork peers, CommandBus bus, Profile profile, boolean computes) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
-        this.order = order;
+        this.computes = computes;
     }
 
     @Override
@@ -153,19 +151,15 @@ public final class RemotePrefillVerticle extends VerticleBase {
         }
 
         private Future<Void> offer(Hash256 model) {
-            if (order == null || !profile.prefill().serve() || prefilling) {
+            if (!computes || !profile.prefill().serve() || prefilling) {
                 return Future.failedFuture(prefilling ? "it reads another prompt" : "it reads no prompts for others");
             }
-            String own = order;
+
             return bus.ask(BusAddresses.WHOLE_MODEL, new StageMessage.AskWholeModel(model, false))
                     .compose(whole -> speed(model, whole).compose(nanos -> {
                         offered = model;
                         Stage first = whole.stages().getFirst().stage();
-                        var kind = new StateKind(
-                                model,
-                                CorrectedModelMark.marked(
-                                        own, Corrections.applyTo(first.source().header())),
-                                first.cacheFormat().label());
+                        var kind = StateKind.of(model, first.arithmetic());
                         return stream.send(
                                 new PrefillMessage.Offer(peers.nodeId(), kind, nanos, whole.mostTokens()).toFrame());
                     }));

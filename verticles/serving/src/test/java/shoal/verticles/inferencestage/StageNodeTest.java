@@ -344,7 +344,7 @@ class StageNodeTest {
                     session,
                     0,
                     16,
-                    first.host.order(),
+                    stage.arithmetic().text(),
                     ByteBuffer.wrap(pages.sealed().toArray(ValueLayout.JAVA_BYTE)));
         }
     }

@@ -30,7 +30,6 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
 import shoal.verticles.cli.common.Terminal;
@@ -245,7 +244,7 @@ public final class GenerateCommand implements Callable<Integer> {
             show(out, generation.text().substring(shown.length()));
             var result = result(generation.promptTokens(), generation.tokens(), generation.text());
             result.put("stopped", generation.stop().name().toLowerCase(Locale.ROOT));
-            if (!Provenance.of(local.order()).exact()) {
+            if (local.arithmetic().dependsOnBatch()) {
                 result.put("exact", false);
             }
             prefixOptions.tell(result);

@@ -28,11 +28,11 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.MalformedException;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.ModelArrival;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.inferencestage.StageRegistry;
 
 /** A whole model opened in this process; owns file, kernels and generator. */
 public final class LocalModel implements AutoCloseable {
@@ -184,9 +184,9 @@ public final class LocalModel implements AutoCloseable {
         return file.header();
     }
 
-    /** Names how its kernels add numbers. */
-    public String order() {
-        return StageRegistry.orderOf(StageRegistry.orderOf(kernels), header());
+    /** What decides its bits. */
+    public Arithmetic arithmetic() {
+        return generator.arithmetic();
     }
 
     public CacheFormat cacheFormat() {

@@ -57,9 +57,8 @@ final class MadePrefixes {
     /** What decides the bits that a model computes here. The model's file is hashed at the first call, unless that was done before. */
     Supplier<StateKind> kind(LocalModel model, Path file) {
         var known = new AtomicReference<@Nullable StateKind>();
-        return () -> Objects.requireNonNull(known.updateAndGet(kind -> kind != null
-                ? kind
-                : new StateKind(root(file), model.order(), model.cacheFormat().label())));
+        return () -> Objects.requireNonNull(
+                known.updateAndGet(kind -> kind != null ? kind : StateKind.of(root(file), model.arithmetic())));
     }
 
     /** Whether this model has prefixes that only an F16 cache can use. */

@@ -22,7 +22,6 @@ import shoal.bridge.prefix.PrefixFile;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
-import shoal.codec.internal.wire.CorrectedModelMark;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.prefix.PageHashes;
@@ -176,7 +175,7 @@ final class PrefixAddCommand implements Callable<Integer> {
                     prefix + " is of the model file " + its.model().toShortHex() + ", and " + model + " is "
                             + own.model().toShortHex() + ". Use the same file, or make the prefix here.");
         }
-        if (CorrectedModelMark.isMarked(its.order()) != CorrectedModelMark.isMarked(own.order())) {
+        if (its.arithmetic().corrected() != own.arithmetic().corrected()) {
             throw new IOException(
                     prefix + " was computed by Shoal 0.5 or older, which computes this model otherwise than"
                             + " its publisher. Make the prefix again.");
@@ -184,7 +183,7 @@ final class PrefixAddCommand implements Callable<Integer> {
         if (!its.equals(own)) {
             throw new IOException(prefix + " was computed with a cache of " + its.cache() + " in the order '"
                     + its.order() + "', and here it is " + own.cache() + " and '" + own.order()
-                    + "'. Pass --cache-type or --device, or make the prefix here.");
+                    + "'. Pass --cache-type, --context or --device, or make the prefix here.");
         }
     }
 }

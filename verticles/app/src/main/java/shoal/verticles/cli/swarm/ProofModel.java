@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.Recomputation;
 import shoal.bridge.hash.BlockHashers;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -29,7 +29,7 @@ import shoal.codec.audit.SignedClaim;
 import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.wire.CorrectedModelMark;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.cli.files.Models;
@@ -129,17 +129,12 @@ final class ProofModel implements AutoCloseable {
             throw new MalformedException("it names no stages");
         }
         List<Receipt.Share> shares = receipt.legs().getLast().stages();
-        boolean hasInt8 = shares.stream()
-                .map(Receipt.Share::claim)
-                .anyMatch(signed ->
-                        signed != null && signed.claim().setup().cache().equals(CacheFormat.INT8.label()));
-        List<String> signedOrders = shares.stream()
-                .map(Receipt.Share::claim)
-                .flatMap(signed -> signed == null
-                        ? Stream.empty()
-                        : Stream.of(signed.claim().setup().order()))
-                .toList();
-        boolean isCorrected = signedOrders.isEmpty() || signedOrders.stream().anyMatch(CorrectedModelMark::isMarked);
+        // A stage that has not signed is taken to compute as the first that has, on a CPU.
+        Arithmetic unsigned = shares.stream()
+                .flatMap(share -> Stream.ofNullable(share.claim()))
+                .map(signed -> signed.claim().setup().arithmetic().onCpus(SumOrder.NAME))
+                .findFirst()
+                .orElse(StageArithmetic.CPU.withCorrected(Arithmetic.Corrected.YES));
         var setups = new ArrayList<StageSetup>();
         for (Receipt.Share share : shares) {
             SignedClaim own = share.claim();
@@ -159,8 +154,8 @@ final class ProofModel implements AutoCloseable {
                                     root,
                                     root,
                                     share.layers(),
-                                    CorrectedModelMark.marked(SumOrder.NAME, isCorrected),
-                                    (hasInt8 ? CacheFormat.INT8 : CacheFormat.F16).label(),
+                                    unsigned.textInClaims(),
+                                    unsigned.cache(),
                                     Integer.MAX_VALUE,
                                     input,
                                     next == null

@@ -78,11 +78,16 @@ public final class KvCacheTypeSelector {
 
     /** Chooses anew by what was heard, and returns whether that is a change. */
     public boolean review(ServedModel model) {
-        boolean before = isInt8;
-        isInt8 = (setting.named() != null
-                        || obstacle(model.manifest().modelRoot()).isEmpty())
-                && prefersInt8(model);
-        return isInt8 != before;
+        boolean changes = isOutdated(model);
+        isInt8 = isInt8 != changes;
+        return changes;
+    }
+
+    /** Whether a {@link #review} would change the choice. */
+    public boolean isOutdated(ServedModel model) {
+        boolean isFree = setting.named() != null
+                || obstacle(model.manifest().modelRoot()).isEmpty();
+        return isInt8 != (isFree && prefersInt8(model));
     }
 
     /** Whether layers must not move to this node before the next {@link #review}, since running answers would change their bits. */

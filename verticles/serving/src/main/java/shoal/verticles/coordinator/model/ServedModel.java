@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.RecommendedSampling;
+import shoal.bridge.internal.model.Corrections;
+import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.ModelLayout;
@@ -195,6 +197,16 @@ public record ServedModel(
         } catch (MalformedException | TemplateException none) {
             return null;
         }
+    }
+
+    /** As {@link StageArithmetic#shortRopeContext}; 0 for a split model, whose vocabulary file has no tensors. */
+    public int shortRopeContext() {
+        return whole == null ? 0 : StageArithmetic.shortRopeContext(whole.header());
+    }
+
+    /** Whether Shoal 0.5 is known to compute it otherwise than its publisher. */
+    boolean isCorrected() {
+        return whole != null && Corrections.applyTo(whole.header());
     }
 
     /** This one if it is cut so already; otherwise as {@link #cutAt}. */

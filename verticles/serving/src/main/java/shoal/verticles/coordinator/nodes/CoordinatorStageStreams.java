@@ -6,6 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -41,9 +42,16 @@ public final class CoordinatorStageStreams {
     private final PeerNetwork endpoint;
     private final NodeCommandClient commands;
     private final CoordinatorDriver driver;
+    private final BiFunction<NodeId, Result.TaskAccepted, Future<Result.TaskAccepted>> complete;
     private final Map<NodeId, Future<FrameStream>> streams = new HashMap<>();
 
-    public CoordinatorStageStreams(PeerNetwork endpoint, NodeCommandClient commands, CoordinatorDriver driver) {
+    /** @param complete adds what an older node leaves out of its arithmetic */
+    public CoordinatorStageStreams(
+            PeerNetwork endpoint,
+            NodeCommandClient commands,
+            CoordinatorDriver driver,
+            BiFunction<NodeId, Result.TaskAccepted, Future<Result.TaskAccepted>> complete) {
+        this.complete = complete;
         this.endpoint = endpoint;
         this.commands = commands;
         this.driver = driver;
@@ -72,7 +80,7 @@ public final class CoordinatorStageStreams {
             pipelines.removeFirst();
         }
         List<Future<Result.TaskAccepted>> tasks = wish.tasks().stream()
-                .map(task -> ask(pipeline.node(task.stage()), task))
+                .map(task -> join(pipeline.node(task.stage()), task))
                 .toList();
         List<Future<FrameStream>> opening =
                 pipeline.hops().stream().map(hop -> open(hop.node())).toList();
@@ -87,6 +95,10 @@ public final class CoordinatorStageStreams {
                                         tasks.stream().map(Future::result).toList())
                                 : new EngineInput.Unreachable(
                                         wish.engine(), pipeline.epoch(), String.valueOf(failure.getMessage()))));
+    }
+
+    private Future<Result.TaskAccepted> join(NodeId node, Command.ExecuteTask task) {
+        return ask(node, task).compose(accepted -> complete.apply(node, accepted));
     }
 
     public void stop() {

@@ -169,7 +169,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                                 hop.node().id(), hop.shard().layers(), hop.kernels()))
                         .toList(),
                 end.recoveries(),
-                end.provenance().exact(),
+                end.provenance().isOfOneProcess(),
                 receipt);
     }
 }

@@ -2,6 +2,7 @@ package shoal.verticles.coordinator.status;
 
 import io.vertx.core.Future;
 import java.util.List;
+import java.util.Map;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -20,6 +21,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.PagingStages;
 import shoal.verticles.coordinator.images.ProjectorFinder;
+import shoal.verticles.coordinator.model.NodeArithmetics;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 
@@ -31,6 +33,7 @@ public record StatusReporter(
         Audits audits,
         PagingStages paging,
         ProjectorFinder projectors,
+        NodeArithmetics arithmetics,
         Supplier<List<StatusMessage.GroupState>> groups) {
     public void answer(CommandBus bus) {
         bus.answerLocally(
@@ -60,7 +63,14 @@ public record StatusReporter(
                 audits.state(),
                 groups.get(),
                 driver.engine() != null,
-                driver.engine() instanceof Engine engine ? engine.prompts() : List.of());
+                driver.engine() instanceof Engine engine ? engine.prompts() : List.of(),
+                model == null
+                        ? Map.of()
+                        : arithmetics.differences(
+                                model,
+                                machines.stream()
+                                        .map(StatusMessage.NodeState::node)
+                                        .toList()));
     }
 
     private StatusMessage.Duty duty() {

@@ -1,0 +1,209 @@
+package shoal.codec.internal.base;
+
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.function.Function;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+
+/**
+ * Everything beside the weights and the tokens that decides the bits of a stage, or of a pipeline. Equal values compute equal bits, unless
+ * they depend on the batch.
+ *
+ * <p>It travels as one {@link #text}, in the fields that older versions know as the order of sums. They compare that text, and look only at
+ * its beginning and at its last two marks, so newer marks stand in the middle.
+ *
+ * @param order the name of the CPUs' reduction order, or of a {@link #isCut cut}; empty on a device, which has an order of its own
+ * @param device the name of a device's kernels, which has a colon; empty on a CPU
+ * @param dependsOnBatch whether the same request may give other bits the next time
+ * @param cache the type of the KV cache, as {@code compute.cache} names it
+ * @param shortRope whether a short context has selected LongRoPE's short factors
+ */
+public record Arithmetic(
+        String order, String device, boolean dependsOnBatch, String cache, Corrected corrected, boolean shortRope) {
+    public static final String BY_BATCH = "by batch: ";
+
+    /** The order of kept pages that no machine would repeat to the bit. */
+    public static final String ANY = "any";
+
+    /** A text without a mark for its cache means this type, unless a node of Shoal 0.6 or earlier wrote it. */
+    public static final String F16 = "f16";
+
+    public static final String INT8 = "int8";
+
+    /** The cache of a pipeline whose stages differ in their type, or in the RoPE that has turned their keys. */
+    private static final String MIXED = "mixed";
+
+    /** The types that Shoal 0.6 does not name in the text. */
+    private static final List<String> LATER_CACHES = List.of("q8_0", "f32", F16, MIXED);
+
+    private static final String CUT = "cut ";
+    private static final String SHORT_ROPE = ", short RoPE";
+
+    /** Whether the model is computed as its publisher does, where Shoal 0.5 computes it otherwise. */
+    public enum Corrected {
+        NO(""),
+        YES(", corrected"),
+        /** Of a pipeline with stages of both versions. */
+        PARTLY(", partly corrected");
+
+        private final String mark;
+
+        Corrected(String mark) {
+            this.mark = mark;
+        }
+
+        public static Corrected of(boolean isCorrected) {
+            return isCorrected ? YES : NO;
+        }
+    }
+
+    /** Reads any text. What it does not know stays a part of the name, so that different texts stay different. */
+    public static Arithmetic parse(String text) {
+        boolean dependsOnBatch = text.startsWith(BY_BATCH);
+        var rest = new StringBuilder(text.substring(dependsOnBatch ? BY_BATCH.length() : 0));
+        String cache = cutOff(rest, markOf(INT8)) ? INT8 : F16;
+        Corrected corrected =
+                cutOff(rest, Corrected.PARTLY.mark) ? Corrected.PARTLY : Corrected.of(cutOff(rest, Corrected.YES.mark));
+        for (String type : cache.equals(INT8) ? List.<String>of() : LATER_CACHES) {
+            if (cutOff(rest, markOf(type))) {
+                cache = type;
+                break;
+            }
+        }
+        boolean shortRope = cutOff(rest, SHORT_ROPE);
+        String name = rest.toString();
+        boolean isDevice = name.contains(":");
+        return new Arithmetic(isDevice ? "" : name, isDevice ? name : "", dependsOnBatch, cache, corrected, shortRope);
+    }
+
+    /** Of a file or a claim, which names its cache in a field of its own. */
+    public static Arithmetic parse(String order, String cache) {
+        return parse(order).withCache(cache);
+    }
+
+    private static boolean cutOff(StringBuilder text, String mark) {
+        boolean hasMark = text.toString().endsWith(mark);
+        text.setLength(text.length() - (hasMark ? mark.length() : 0));
+        return hasMark;
+    }
+
+    private static String markOf(String cache) {
+        return ", " + cache + " cache";
+    }
+
+    /**
+     * Of a pipeline. Where its stages are alike and round nothing between them, it does not depend on the cut.
+     *
+     * @param rounded the layers after which activations are rounded
+     */
+    public static Arithmetic ofPipeline(List<Arithmetic> stages, List<LayerRange> cut, List<Integer> rounded) {
+        Arithmetic first = stages.getFirst();
+        if (agree(stages, stage -> stage) && rounded.isEmpty()) {
+            return first;
+        }
+        boolean pagesAgree = agree(stages, Arithmetic::cache) && agree(stages, Arithmetic::shortRope);
+        Corrected corrected = agree(stages, Arithmetic::corrected) ? first.corrected : Corrected.PARTLY;
+        // Kept prefixes carry this hash on the disks, so its input must stay as it is.
+        List<String> names = stages.stream()
+                .map(pagesAgree ? Arithmetic::textOfOlderNodes : Arithmetic::text)
+                .toList();
+        return new Arithmetic(
+                CUT + Hash256.sha256((names + " " + cut + rounded).getBytes(StandardCharsets.UTF_8)),
+                "",
+                corrected == Corrected.PARTLY || stages.stream().anyMatch(Arithmetic::dependsOnBatch),
+                pagesAgree ? first.cache : MIXED,
+                corrected,
+                pagesAgree && first.shortRope);
+    }
+
+    private static boolean agree(List<Arithmetic> stages, Function<Arithmetic, Object> part) {
+        return stages.stream().map(part).distinct().count() == 1;
+    }
+
+    /** Whether it is of unlike stages, or of rounded activations. No single process computes so. */
+    public boolean isCut() {
+        return order.startsWith(CUT);
+    }
+
+    /** Whether all stages' pages are of one kind, as those of a file must be. */
+    public boolean hasOneKindOfPages() {
+        return !cache.equals(MIXED);
+    }
+
+    public Arithmetic withCache(String type) {
+        return new Arithmetic(order, device, dependsOnBatch, type, corrected, shortRope);
+    }
+
+    public Arithmetic withCorrected(Corrected now) {
+        return new Arithmetic(order, device, dependsOnBatch, cache, now, shortRope);
+    }
+
+    public Arithmetic withShortRope(boolean isShort) {
+        return new Arithmetic(order, device, dependsOnBatch, cache, corrected, isShort);
+    }
+
+    /** For a node that has not told all of its arithmetic. The result equals that of no other node. */
+    public Arithmetic uniqueTo(NodeId node) {
+        String mark = ", node " + node.toShortHex();
+        return device.isEmpty()
+                ? new Arithmetic(order + mark, "", dependsOnBatch, cache, corrected, shortRope)
+                : new Arithmetic("", device + mark, dependsOnBatch, cache, corrected, shortRope);
+    }
+
+    /** The same model and cache on CPUs of this order. An inexact pipeline may go on with their pages. One of mixed stages takes only its own. */
+    public Arithmetic onCpus(String cpuOrder) {
+        return withKernels(cpuOrder, false);
+    }
+
+    /** As {@link #onCpus}, for pages that any kernels may have computed. */
+    public Arithmetic onAnyKernels() {
+        return withKernels(ANY, true);
+    }
+
+    private Arithmetic withKernels(String name, boolean byBatch) {
+        return corrected == Corrected.PARTLY || !hasOneKindOfPages()
+                ? this
+                : new Arithmetic(name, "", byBatch, cache, corrected, shortRope);
+    }
+
+    /** Whether both compute the same function, and differ at most in how they round. */
+    public boolean differsOnlyInRounding(Arithmetic other) {
+        return corrected == other.corrected && shortRope == other.shortRope;
+    }
+
+    /** For tasks, KV backups, journals and provenances. */
+    public String text() {
+        return cache.equals(F16) ? textBesideCache() : textNamingCache();
+    }
+
+    /** The same with a mark even for {@link #F16}, so that it equals no text in which an older node has left its cache out. */
+    public String textNamingCache() {
+        return cache.equals(INT8) ? textBesideCache() + markOf(INT8) : textWith(markOf(cache));
+    }
+
+    /** As a node of Shoal 0.6 names it: without any cache but int8. Lookups of prefixes have this text, and the node adds its own type. */
+    public String textOfOlderNodes() {
+        return cache.equals(INT8) || cache.equals(MIXED) ? text() : textBesideCache();
+    }
+
+    /** For a file, which names its cache in a field of its own. */
+    public String textBesideCache() {
+        return textWith("");
+    }
+
+    /** For a claim, which names its cache and its context in fields of their own. */
+    public String textInClaims() {
+        return withShortRope(false).textBesideCache();
+    }
+
+    private String textWith(String cacheMark) {
+        return (dependsOnBatch ? BY_BATCH : "")
+                + order
+                + device
+                + (shortRope ? SHORT_ROPE : "")
+                + cacheMark
+                + corrected.mark;
+    }
+}

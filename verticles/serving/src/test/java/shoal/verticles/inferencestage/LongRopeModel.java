@@ -1,0 +1,52 @@
+package shoal.verticles.inferencestage;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import shoal.bridge.model.TensorSource;
+import shoal.bridge.model.arch.Architectures;
+import shoal.codec.gguf.GgmlType;
+import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.GgufWriter;
+import shoal.codec.gguf.MetadataValue;
+import shoal.codec.gguf.TensorInfo;
+
+/** A Llama model with the two sets of RoPE factors of Phi 3, of which the context's length chooses one. */
+final class LongRopeModel implements TensorSource {
+    static final int ORIGINAL_CONTEXT = 128;
+
+    private static final String SHORT = "rope_factors_short.weight";
+    private static final String LONG = "rope_factors_long.weight";
+
+    private final TensorSource original;
+    private final Gguf header;
+
+    LongRopeModel(TensorSource original) {
+        this.original = original;
+        var metadata = new LinkedHashMap<>(original.header().metadata());
+        metadata.put("llama.rope.scaling.original_context_length", new MetadataValue.UInt32(ORIGINAL_CONTEXT));
+        var tensors = new ArrayList<>(original.header().tensors());
+        long pairs = Architectures.config(original.header()).ropeDimensions() / 2;
+        List.of(SHORT, LONG).forEach(name -> tensors.add(new TensorInfo(name, List.of(pairs), GgmlType.F32, 0)));
+        header = GgufWriter.write(metadata, tensors).gguf();
+    }
+
+    @Override
+    public Gguf header() {
+        return header;
+    }
+
+    @Override
+    public MemorySegment tensor(TensorInfo tensor) {
+        if (original.header().tensor(tensor.name()) instanceof TensorInfo stored) {
+            return original.tensor(stored);
+        }
+        float[] factors = new float[tensor.dimensions().getFirst().intValue()];
+        Arrays.fill(factors, tensor.name().equals(LONG) ? 1.25f : 1);
+        return Arena.ofAuto().allocateFrom(ValueLayout.JAVA_FLOAT, factors);
+    }
+}
