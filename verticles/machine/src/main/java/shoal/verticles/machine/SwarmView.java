@@ -154,7 +154,12 @@ public final class SwarmView {
                                     .transform(_ -> pages())
                                     .compose(pages -> Future.all(copies, warned)
                                             .map(_ -> new Reply.Status(
-                                                    roster, isIdle, models, pages, copies.result(), warned.result())));
+                                                    roster,
+                                                    isIdle,
+                                                    models,
+                                                    pages,
+                                                    copies.result(),
+                                                    MachineWarnings.withDifferences(warned.result(), models))));
                         })));
     }
 
