@@ -107,15 +107,20 @@ final class ModelStateReporter {
         before.stream()
                 .filter(node -> !barred.contains(node))
                 .forEach(node -> members.ask(node, "no longer serves the model alone"));
-        if (driver.model() instanceof ServedModel model) {
-            members.refresh()
-                    .onSuccess(_ -> driver.feed(new UpkeepInput.Room(
-                            lean,
-                            offered.entrySet().stream()
-                                    .anyMatch(each -> members.get(each.getKey()) instanceof Result.Capabilities node
-                                            && Math.abs(PlacementService.memoryFor(model, node) - each.getValue())
-                                                    > node.memoryBytes() / NOTABLE_PART))));
+        if (driver.engine() == null) {
+            // A standby places nothing, and asks the nodes before its first plan.
+            driver.feed(new UpkeepInput.Room(lean, false));
+        } else {
+            members.refresh().onSuccess(_ -> driver.feed(new UpkeepInput.Room(lean, hasOtherShare())));
         }
+    }
+
+    /** Whether a stage has notably more or less memory for this model than when the pipeline was set up. */
+    private boolean hasOtherShare() {
+        return offered.entrySet().stream()
+                .anyMatch(each -> members.get(each.getKey()) instanceof Result.Capabilities node
+                        && Math.abs(PlacementService.memoryFor(driver.knownModel(), node) - each.getValue())
+                                > node.memoryBytes() / NOTABLE_PART);
     }
 
     /** This model's share of what loaded weights leave of this machine's memory; 0 where it does not lead, or should not compute. */

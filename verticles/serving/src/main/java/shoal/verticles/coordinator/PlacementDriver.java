@@ -151,7 +151,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         // A standby learns in this way where the spares are.
         bus.onNews(Command.ShardLoaded.class, (node, _) -> {
             if (driver.engine() == null && members.get(node) != null) {
-                members.update(node).onSuccess(_ -> described(node));
+                members.refresh(node);
             }
         });
         Future<?> counted = bus.clusterState(false)
@@ -317,11 +317,10 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     @Override
     public void described(NodeId node) {
-        Result.Capabilities known = members.get(node);
-        if (known != null) {
+        if (members.get(node) instanceof Result.Capabilities known) {
             cache.heard(known);
+            feed(new UpkeepInput.Described(member(known)));
         }
-        feed(known == null ? new UpkeepInput.Silent(node) : new UpkeepInput.Described(member(known)));
     }
 
     void slow(NodeId node) {

@@ -33,7 +33,8 @@ import shoal.verticles.peer.PeerNetwork;
 
 /** Drives the process's {@link Residency}: it carries the reports, and tells the cluster state to all who ask. One event loop. */
 public final class ClusterStateVerticle extends VerticleBase {
-    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+    /** Longer than the 15 s for which a large swarm awaits a reply, so that none is dropped that would have kept its machine on. */
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(20);
 
     private final PeerNetwork peers;
     private final CommandBus bus;

@@ -56,6 +56,9 @@ final class CoordinatorPoller {
     /** No poll waits for these. They are asked on the side, and count again once they answer. */
     private final Set<NodeId> unanswered = new HashSet<>();
 
+    /** Those of them that have a question open. Polls that wait for nobody follow each other fast. */
+    private final Set<NodeId> probed = new HashSet<>();
+
     /** By the models whose leaders have just fallen silent. An older standby does not say that it takes over. */
     private final Map<String, Long> takeOverUntilNanos = new HashMap<>();
 
@@ -115,10 +118,10 @@ final class CoordinatorPoller {
                     unanswered.retainAll(all);
                     var awaited = new ArrayList<Future<?>>();
                     for (NodeId id : all) {
-                        boolean answers = !unanswered.contains(id);
-                        Future<?> asked = ask(id);
-                        if (answers) {
-                            awaited.add(asked);
+                        if (!unanswered.contains(id)) {
+                            awaited.add(ask(id));
+                        } else if (probed.add(id)) {
+                            ask(id).onComplete(_ -> probed.remove(id));
                         }
                     }
                     return Future.join(awaited);

@@ -30,6 +30,7 @@ import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StatusMessage;
+import shoal.verticles.driver.SingleFlight;
 import shoal.verticles.hub.ModelCatalogue;
 
 /** The cluster state, as the HTTP routes read it. One event loop. */

@@ -130,6 +130,11 @@ public final class HeartbeatMonitor {
         return known != null && known.lost;
     }
 
+    /** Whether a node is watched, and not lost. */
+    boolean isAlive(NodeId node) {
+        return watched.get(node) instanceof Watched known && !known.lost;
+    }
+
     public Availability availability(NodeId node) {
         Watched known = watched.get(node);
         return known == null ? Availability.WORKING : known.availability;

@@ -1,11 +1,11 @@
 package shoal.verticles.coordinator.nodes;
 
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,12 +35,21 @@ import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.RequiredNodeFeatures;
 import shoal.verticles.driver.BackoffTimer;
+import shoal.verticles.driver.SingleFlight;
 import shoal.verticles.peer.PeerConnection;
 
-/** Discovers the nodes that could be given work: in the DHT, or when they say that they are up. One event loop. */
+/**
+ * Discovers the nodes that could be given work: in the DHT, or when they say that they are up. A node stays known however late it
+ * replies, until the {@link HeartbeatMonitor} loses it. One event loop.
+ */
 public final class NodeDiscovery {
     private static final Logger LOG = LoggerFactory.getLogger(NodeDiscovery.class);
-    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(10);
+
+    /** After this time a plan is made with what a node has last told. */
+    private static final Duration PATIENCE = Duration.ofSeconds(10);
+
+    /** As long as a leader of many nodes lets one be silent. */
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
 
     private static final long LATER_LOOK_MILLIS = 10_000;
     private static final long REST_MILLIS = 120_000;
@@ -54,7 +63,16 @@ public final class NodeDiscovery {
     private final HeartbeatMonitor watch;
     private final Listener listener;
     private final Map<NodeId, Result.Capabilities> known = new LinkedHashMap<>();
-    private final Set<NodeId> asking = new HashSet<>();
+    private final CapabilityClient capabilities;
+    private final SingleFlight<Void> refreshes = new SingleFlight<>(this::askAll);
+    private final Duration patience;
+
+    /** The nodes that are being met, and whether there has been a reason since to ask again. */
+    private final Map<NodeId, Boolean> asking = new HashMap<>();
+
+    /** No plan waits for these until they have replied again. */
+    private final Set<NodeId> late = new HashSet<>();
+
     /** Those that have answered, and are no nodes. */
     private final Set<NodeId> others = new HashSet<>();
 
@@ -68,7 +86,7 @@ public final class NodeDiscovery {
         /** A node is new, or there again. */
         void joined(NodeId node);
 
-        /** A node has reported again, or is forgotten because it did not. */
+        /** A node has reported again. */
         void described(NodeId node);
     }
 
@@ -79,6 +97,19 @@ public final class NodeDiscovery {
             Profile profile,
             HeartbeatMonitor watch,
             Listener listener) {
+        this(vertx, bus, commands, profile, watch, listener, PATIENCE);
+    }
+
+    NodeDiscovery(
+            Vertx vertx,
+            CommandBus bus,
+            NodeCommandClient commands,
+            Profile profile,
+            HeartbeatMonitor watch,
+            Listener listener,
+            Duration patience) {
+        this.patience = patience;
+        capabilities = new CapabilityClient(commands, ASK_TIMEOUT);
         this.vertx = vertx;
         this.bus = bus;
         this.commands = commands;
@@ -141,61 +172,85 @@ public final class NodeDiscovery {
     }
 
     private boolean isNew(NodeId id) {
-        return !others.contains(id) && !known.containsKey(id) && !watch.isLost(id);
+        return !others.contains(id) && !known.containsKey(id) && !asking.containsKey(id) && !watch.isLost(id);
     }
 
     /** Asks a node what it can do, and counts on it from then on. */
     public Future<Void> ask(NodeId id, String how) {
-        if (barred.test(id) || foreign.test(id) || !asking.add(id)) {
+        if (isShunned(id) || asking.put(id, asking.containsKey(id)) != null) {
             return Future.succeededFuture();
         }
-        Promise<Void> done = Promise.promise();
-        commands.ask(id, new Command.GetCapabilities(), Result.Capabilities.class, ASK_TIMEOUT)
-                .onComplete(answer -> {
-                    asking.remove(id);
-                    if (answer.failed()) {
-                        LOG.debug("{}", answer.cause().getMessage());
-                    } else if (!answer.result().role().equals(Role.NODE.text())) {
-                        others.add(id);
-                    } else if (!barred.test(id) && !foreign.test(id)) {
-                        known.put(id, answer.result());
-                        watch.over(answer.result().contact());
-                        bus.tell(
-                                BusAddresses.MILESTONE,
-                                new LifecycleMessage.Reached(
-                                        StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
-                        LOG.info(
-                                "{}: {}{}",
-                                how,
-                                answer.result().contact(),
-                                isAble(answer.result()) ? "" : "; " + unfit(answer.result()));
-                        listener.joined(id);
+        return waitFor(id, capabilities.ask(id).andThen(reply -> {
+            boolean hasNewReason = Boolean.TRUE.equals(asking.remove(id));
+            if (reply.succeeded()) {
+                met(id, reply.result(), how);
+            } else if (hasNewReason) {
+                ask(id, how);
+            } else if (watch.isAlive(id)) {
+                vertx.setTimer(patience.toMillis(), _ -> {
+                    if (watch.isAlive(id) && isNew(id)) {
+                        ask(id, how);
                     }
-                    done.complete();
                 });
-        return done.future();
+            }
+        }));
     }
 
-    /** Asks all again what they hold; a node that does not answer is left out. */
-    public Future<Void> refresh() {
-        var answers = new ArrayList<Future<?>>();
-        for (NodeId id : List.copyOf(known.keySet())) {
-            answers.add(commands.ask(id, new Command.GetCapabilities(), Result.Capabilities.class, ASK_TIMEOUT)
-                    .onSuccess(capabilities -> known.replace(id, capabilities))
-                    .onFailure(failure -> {
-                        LOG.warn("{}; it is left out", failure.getMessage());
-                        known.remove(id);
-                    })
-                    .andThen(_ -> listener.described(id)));
+    private boolean isShunned(NodeId id) {
+        return barred.test(id) || foreign.test(id);
+    }
+
+    private void met(NodeId id, Result.Capabilities node, String how) {
+        if (!node.role().equals(Role.NODE.text())) {
+            others.add(id);
+        } else if (!isShunned(id)) {
+            known.put(id, node);
+            watch.over(node.contact());
+            bus.tell(
+                    BusAddresses.MILESTONE,
+                    new LifecycleMessage.Reached(StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
+            LOG.info("{}: {}{}", how, node.contact(), isAble(node) ? "" : "; " + unfit(node));
+            listener.joined(id);
         }
-        return Future.join(answers).transform(_ -> Future.succeededFuture());
     }
 
-    /** Asks one node again what it holds. It never fails, since the next {@link #refresh} makes up for it. */
-    public Future<?> update(NodeId id) {
-        return commands.ask(id, new Command.GetCapabilities(), Result.Capabilities.class, ASK_TIMEOUT)
-                .onSuccess(capabilities -> known.replace(id, capabilities))
-                .otherwiseEmpty();
+    /** Asks all again what they hold. All who call during one round share the next. It never fails. */
+    public Future<Void> refresh() {
+        return refreshes.ask();
+    }
+
+    private Future<Void> askAll() {
+        LOG.debug("asks all {} nodes what they hold", known.size());
+        return Future.all(
+                        List.copyOf(known.keySet()).stream().map(this::refresh).toList())
+                .mapEmpty();
+    }
+
+    /** Asks one node again what it holds, and tells the listener. It never fails. */
+    public Future<Void> refresh(NodeId id) {
+        return waitFor(id, capabilities.ask(id).onSuccess(node -> {
+            if (known.replace(id, node) != null) {
+                listener.described(id);
+            }
+        }));
+    }
+
+    /** The same without the listener, for a caller that has made the change itself. */
+    public Future<Void> update(NodeId id) {
+        return waitFor(id, capabilities.ask(id).onSuccess(node -> known.replace(id, node)));
+    }
+
+    private Future<Void> waitFor(NodeId id, Future<?> reply) {
+        reply.onSuccess(_ -> late.remove(id));
+        return late.contains(id)
+                ? Future.succeededFuture()
+                : CapabilityClient.waitFor(reply, patience)
+                        .onSuccess(_ -> {
+                            if (!reply.isComplete() && late.add(id)) {
+                                LOG.info("node {} is slow to reply, so plans go by its last report", id.toShortHex());
+                            }
+                        })
+                        .mapEmpty();
     }
 
     /** These are not counted on, however often they come. */

@@ -15,7 +15,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.residency.CoordinatorCard;
@@ -29,6 +28,7 @@ import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
+import shoal.verticles.coordinator.nodes.CapabilityClient;
 import shoal.verticles.coordinator.nodes.HeartbeatMonitor;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
@@ -41,8 +41,11 @@ import shoal.verticles.coordinator.placement.PlacementService;
 public final class SwarmStatus {
     private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
+    /** However many pages are open, a slow machine is asked only so often. A later status shows its late reply. */
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
+
     private final CommandBus bus;
-    private final NodeCommandClient commands;
+    private final CapabilityClient capabilities;
     private final Profile profile;
     private final NodeId self;
     private final NodeDiscovery members;
@@ -64,7 +67,7 @@ public final class SwarmStatus {
             Supplier<@Nullable Pipeline> pipeline,
             Supplier<List<StatusMessage.GroupState>> groups) {
         this.bus = bus;
-        this.commands = commands;
+        capabilities = new CapabilityClient(commands, ASK_TIMEOUT);
         this.profile = profile;
         this.self = self;
         this.members = members;
@@ -84,13 +87,9 @@ public final class SwarmStatus {
                     ids.add(self);
                     ids.removeIf(watch::isLost);
                     lastHeard.keySet().retainAll(ids);
-                    var asking = new ArrayList<Future<?>>();
-                    for (NodeId id : ids) {
-                        asking.add(commands.ask(id, new Command.GetCapabilities(), Result.Capabilities.class, TIMEOUT)
-                                .onSuccess(machine -> lastHeard.put(id, machine))
-                                .onFailure(_ -> silent(id)));
-                    }
-                    return Future.join(asking).transform(_ -> {
+                    List<Future<?>> asking =
+                            ids.stream().<Future<?>>map(this::ask).toList();
+                    return Future.all(asking).transform(_ -> {
                         var states = new ArrayList<StatusMessage.NodeState>();
                         for (NodeId id : ids) {
                             Result.Capabilities machine = lastHeard.get(id);
@@ -102,6 +101,15 @@ public final class SwarmStatus {
                                 .thenComparing(StatusMessage.NodeState::node));
                         return Future.succeededFuture(states);
                     });
+                });
+    }
+
+    private Future<?> ask(NodeId id) {
+        return CapabilityClient.waitFor(capabilities.ask(id).onSuccess(machine -> lastHeard.put(id, machine)), TIMEOUT)
+                .onSuccess(hasReplied -> {
+                    if (!hasReplied) {
+                        silent(id);
+                    }
                 });
     }
 

@@ -1,18 +1,26 @@
 package shoal.verticles.coordinator.nodes;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
@@ -23,16 +31,64 @@ import shoal.codec.pipeline.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.coordinator.model.RequiredNodeFeatures;
+import shoal.verticles.guard.HeartbeatVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.QuicEndpoint;
 
-/** Which nodes take work, by the capabilities that they tell over the bus. */
+/** Which nodes take work, by the capabilities that they tell over the bus, and how often they are asked. */
 @Timeout(60)
 final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscovery.Listener {
     private final Vertx vertx = Vertx.vertx();
     private final CommandBus bus = CommandBus.install(vertx);
+
+    private final Context context = vertx.getOrCreateContext();
+    private final Profile profile = new ProfileReader()
+            .set("cluster.name=test")
+            .set("quic.host=127.0.0.1")
+            .read();
+    private final BlockingQueue<NodeId> joined = new LinkedBlockingQueue<>();
+    private final BlockingQueue<NodeId> described = new LinkedBlockingQueue<>();
+
+    /** A node whose heartbeats arrive, and whose replies the test can hold back. */
+    private final class Node {
+        final QuicEndpoint endpoint = endpoint(Role.NODE);
+        final NodeId id = endpoint.nodeId();
+        final AtomicInteger questions = new AtomicInteger();
+        final BlockingQueue<Promise<String>> held = new LinkedBlockingQueue<>();
+        volatile boolean isSlow;
+
+        Node() {
+            vertx.deployVerticle(new HeartbeatVerticle(endpoint, bus, profile, Role.NODE))
+                    .await();
+            bus.answer(id, _ -> {
+                        questions.incrementAndGet();
+                        return isSlow ? Future.future(held::add) : Future.succeededFuture(reply(1));
+                    })
+                    .await();
+        }
+
+        String reply(int cores) {
+            var capabilities = new Result.Capabilities(
+                    null,
+                    null,
+                    id,
+                    "node",
+                    "test",
+                    List.of(),
+                    List.of(),
+                    cores,
+                    cores,
+                    "scalar",
+                    0,
+                    endpoint.contact(),
+                    List.of(),
+                    List.of());
+            return EnvelopeCodec.write(new Envelope.Success("GET_CAPABILITIES", "1", capabilities));
+        }
+    }
 
     @AfterEach
     void close() {
@@ -44,7 +100,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
     })
     void aNodeThatPredatesAModelIsLeftOutAndNamed(String family, boolean embeds, boolean newerTypes, String lacked) {
         QuicEndpoint own = endpoint(Role.COORDINATOR);
-        NodeId older = olderNode();
+        NodeId older = new Node().id;
         Promise<String> waiting = Promise.promise();
         vertx.runOnContext(_ -> {
             var watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
@@ -63,17 +119,75 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         assertTrue(reason.contains(older.toShortHex() + " is too old for " + lacked), reason);
     }
 
-    private NodeId olderNode() {
-        Contact node = endpoint(Role.NODE).contact();
-        var capabilities = new Result.Capabilities(
-                null, null, node.id(), "node", "test", List.of(), List.of(), 1, 1, "scalar", 0, node, List.of(),
-                List.of());
-        bus.answer(
-                        node.id(),
-                        _ -> Future.succeededFuture(
-                                EnvelopeCodec.write(new Envelope.Success("GET_CAPABILITIES", "1", capabilities))))
+    @Test
+    void aSlowNodeHasOneQuestionOpenAndItsLateReplyCounts() throws InterruptedException {
+        var slow = new Node();
+        var quick = new Node();
+        NodeDiscovery members = meet(slow, quick);
+        slow.isSlow = true;
+
+        onLoop(() -> Future.all(Stream.generate(members::refresh).limit(100).toList()));
+        Promise<String> question = slow.held.take();
+        for (int round = 0; round < 20; round++) {
+            onLoop(() -> members.update(slow.id));
+        }
+        onLoop(() -> members.update(quick.id));
+        assertEquals(1 + 1, slow.questions.get());
+        assertTrue(quick.questions.get() <= 1 + 2 + 1, () -> quick.questions + " questions");
+        assertTrue(isWorking(members, slow));
+
+        question.complete(slow.reply(8));
+        while (!described.take().equals(slow.id)) {}
+        assertEquals(
+                8, onLoop(() -> Future.succeededFuture(members.get(slow.id))).cores());
+    }
+
+    @Test
+    void aNodeWhoseHeartbeatsArriveOutlivesFailedQuestions() throws InterruptedException {
+        var node = new Node();
+        NodeDiscovery members = meet(node);
+        node.isSlow = true;
+        context.runOnContext(_ -> members.refresh());
+        node.held.take().fail("no reply");
+        onLoop(members::refresh);
+        node.held.take().fail("no reply");
+        assertTrue(isWorking(members, node));
+
+        // Its heartbeats had stopped, and are back.
+        context.runOnContext(_ -> {
+            members.gone(node.id);
+            members.ask(node.id, "is there again");
+        });
+        node.held.take().fail("no reply");
+        node.held.take().complete(node.reply(1));
+        assertEquals(node.id, joined.take());
+        assertTrue(isWorking(members, node));
+    }
+
+    private NodeDiscovery meet(Node... nodes) throws InterruptedException {
+        QuicEndpoint own = endpoint(Role.COORDINATOR);
+        NodeDiscovery members = onLoop(() -> Future.succeededFuture(new NodeDiscovery(
+                vertx,
+                bus,
+                new NodeCommandClient(bus, own.nodeId()),
+                profile,
+                new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this),
+                this,
+                Duration.ofMillis(50))));
+        for (Node node : nodes) {
+            onLoop(() -> members.ask(node.id, "is up"));
+            assertEquals(node.id, joined.take());
+        }
+        return members;
+    }
+
+    private boolean isWorking(NodeDiscovery members, Node node) {
+        return onLoop(() -> Future.succeededFuture(members.isWorking(node.id)));
+    }
+
+    private <T> T onLoop(Supplier<Future<T>> step) {
+        return Future.<T>future(done -> context.runOnContext(_ -> step.get().onComplete(done)))
                 .await();
-        return node.id();
     }
 
     private QuicEndpoint endpoint(Role role) {
@@ -95,8 +209,12 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
     public void heardOf(Epoch epoch) {}
 
     @Override
-    public void joined(NodeId node) {}
+    public void joined(NodeId node) {
+        joined.add(node);
+    }
 
     @Override
-    public void described(NodeId node) {}
+    public void described(NodeId node) {
+        described.add(node);
+    }
 }

@@ -1,4 +1,4 @@
-package shoal.verticles.api.routing;
+package shoal.verticles.driver;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -12,20 +12,24 @@ import java.util.function.Supplier;
  * Coalesces calls, so that one is in flight at a time. All who ask meanwhile share the next one, so nobody gets an answer from
  * before they asked. One event loop.
  */
-final class SingleFlight<T> {
+public final class SingleFlight<T> {
     private final Supplier<Future<T>> question;
     private List<Promise<T>> next = new ArrayList<>();
     private boolean isAsking;
 
-    SingleFlight(Supplier<Future<T>> question) {
+    public SingleFlight(Supplier<Future<T>> question) {
         this.question = question;
     }
 
-    Future<T> ask() {
+    public Future<T> ask() {
         Promise<T> answer = Promise.promise();
         next.add(answer);
         askForAll();
         return answer.future();
+    }
+
+    public boolean isIdle() {
+        return !isAsking;
     }
 
     private void askForAll() {
