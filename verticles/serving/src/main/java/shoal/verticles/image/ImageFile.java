@@ -51,6 +51,10 @@ public final class ImageFile {
         }
     }
 
+    public int sizeBytes() {
+        return bytes.length;
+    }
+
     /** When it is upright. */
     public int width() {
         return orientation.width();

@@ -94,6 +94,11 @@ public final class ImageChat {
         return warnings;
     }
 
+    /** The size of an image's file, which may have come from a short URL. */
+    long fileBytes(Picture image) {
+        return Objects.requireNonNull(files.get(image)).sizeBytes();
+    }
+
     /** Decodes and resizes one of the prompt's images. */
     Pixels pixels(Picture image) {
         try {

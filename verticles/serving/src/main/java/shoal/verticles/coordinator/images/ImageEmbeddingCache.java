@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.Picture;
@@ -21,6 +22,7 @@ final class ImageEmbeddingCache {
 
     static final class Entry {
         private final long bytes;
+        private long fileBytes;
         private int holders;
 
         /** Completes when the image is decoded; null before decoding has begun. */
@@ -28,8 +30,18 @@ final class ImageEmbeddingCache {
 
         final Promise<float[]> vectors = Promise.promise();
 
-        private Entry(long bytes) {
+        private Entry(long bytes, long fileBytes) {
             this.bytes = bytes;
+            this.fileBytes = fileBytes;
+        }
+
+        /** The file counts only while it waits for the decoder. */
+        void dropFile() {
+            fileBytes = 0;
+        }
+
+        private long size() {
+            return bytes + fileBytes;
         }
 
         boolean isHeld() {
@@ -51,13 +63,15 @@ final class ImageEmbeddingCache {
      * @return null if running requests leave no room
      * @throws CommandException if they could never fit
      */
-    @Nullable Map<Picture, Entry> hold(String scope, Collection<Picture> images, long bytesPerToken) {
+    @Nullable Map<Picture, Entry> hold(
+            String scope, Collection<Picture> images, long bytesPerToken, ToLongFunction<Picture> fileBytes) {
         entries.values().removeIf(entry -> entry.vectors.future().failed());
         var wanted = new LinkedHashMap<Picture, Entry>();
         images.forEach(image -> wanted.put(
                 image,
                 entries.getOrDefault(
-                        new ImageCacheKey(scope, image), new Entry(image.grid().tokens() * bytesPerToken))));
+                        new ImageCacheKey(scope, image),
+                        new Entry(image.grid().tokens() * bytesPerToken, fileBytes.applyAsLong(image)))));
         long own = bytes(wanted.values().stream());
         if (own > budgetBytes) {
             throw new CommandException("the pictures need " + (own >> 20) + " MiB at the coordinator, which has "
@@ -76,7 +90,7 @@ final class ImageEmbeddingCache {
         for (Iterator<Entry> oldest = entries.values().iterator(); excess > 0; ) {
             Entry entry = oldest.next();
             if (!entry.isHeld()) {
-                excess -= entry.bytes;
+                excess -= entry.size();
                 oldest.remove();
             }
         }
@@ -84,6 +98,6 @@ final class ImageEmbeddingCache {
     }
 
     private static long bytes(Stream<Entry> entries) {
-        return entries.mapToLong(entry -> entry.bytes).sum();
+        return entries.mapToLong(Entry::size).sum();
     }
 }

@@ -113,7 +113,10 @@ public final class ImageInputPipeline {
         PicturePrompt prompt = chat.prompt();
         long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
         Map<Picture, ImageEmbeddingCache.Entry> entries = cache.hold(
-                Users.scope(user), prompt.pictures(), (long) Float.BYTES * config.vectorWidth() + pixelBytes);
+                Users.scope(user),
+                prompt.pictures(),
+                (long) Float.BYTES * config.vectorWidth() + pixelBytes,
+                chat::fileBytes);
         if (entries == null) {
             return null;
         }
@@ -122,6 +125,7 @@ public final class ImageInputPipeline {
         entries.forEach((image, entry) -> {
             if (entry.decoded == null) {
                 entry.decoded = decoding.run(user, () -> decoder.executeBlocking(() -> chat.pixels(image), false))
+                        .onComplete(_ -> entry.dropFile())
                         .onSuccess(pixels -> encoding.run(user, () -> encode(projector, image, pixels, entry)))
                         .onFailure(entry.vectors::fail)
                         .mapEmpty();
