@@ -86,6 +86,7 @@ public final class ApiVerticle extends VerticleBase {
     private Supplier<Profile> coordinating;
     private Supplier<Profile.Coordinator> queueing;
     private Tracer tracer = Tracer.OFF;
+    private HttpResourceBudget budget = new HttpResourceBudget();
     private List<Route> mounted = List.of();
     private boolean hasRoster;
     private @Nullable PeopleRecord people;
@@ -152,6 +153,12 @@ public final class ApiVerticle extends VerticleBase {
         return this;
     }
 
+    /** Lets a test fill the budget with few bytes. Call it before the verticle is deployed. */
+    ApiVerticle within(HttpResourceBudget given) {
+        budget = given;
+        return this;
+    }
+
     /** Makes it the server of a swarm with invitations, people and a list of models. Call it after {@link #inMachine}. */
     public ApiVerticle withRoster(Entrance.Machine machine, Supplier<Profile.Coordinator> swarmSettings) {
         queueing = swarmSettings;
@@ -172,7 +179,8 @@ public final class ApiVerticle extends VerticleBase {
     public Future<?> start() {
         var metrics = new ApiMetrics();
         var own = new LocalJobSubmitter(bus, metrics);
-        var inner = new CoordinatorProxyServer(vertx, endpoint, profile, key, () -> port, own, requests, metrics)
+        var inner = new CoordinatorProxyServer(
+                        vertx, endpoint, profile, key, () -> port, own, requests, metrics, budget)
                 .privateWhen(
                         () -> !coordinating.get().coordinator().privateNodes().isEmpty());
         bus.answerLocally(BusAddresses.INTAKE, intake -> requests.steer(vertx, intake));
@@ -234,7 +242,7 @@ public final class ApiVerticle extends VerticleBase {
         var keys = new ApiKeyAuthenticator(environment.localSecret(), access, key, people);
 
         var clusterView = new ClusterStateView(bus, inner, hasRoster);
-        var bodies = new JsonBodyParser(vertx, clusterView::user);
+        var bodies = new JsonBodyParser(vertx, clusterView::user, budget);
         var proxy = new CoordinatorProxyClient(
                 endpoint, clusterView, own, metrics, profile.cluster().name());
         var models = new ModelRouter(
@@ -253,6 +261,7 @@ public final class ApiVerticle extends VerticleBase {
                 profile.cluster().name(),
                 openAi,
                 bodies,
+                budget,
                 metrics,
                 tracer,
                 new KeptAnswerPermissions(book, people));
@@ -285,10 +294,9 @@ public final class ApiVerticle extends VerticleBase {
         }
         router.post("/api/*").handler(OllamaRoutes::assumeJson);
         router.post().handler(JsonBodyParser::requireType);
-        var budget = new HttpResourceBudget(clusterView::user);
-        router.post().handler(budget::reserve);
+        router.post().handler(request -> budget.reserve(request, clusterView.user(request)));
         router.post().handler(BodyHandler.create(false).setBodyLimit(JsonBodyParser.MAX_WITH_IMAGES));
-        router.post().handler(budget::settle);
+        router.post().handler(HttpResourceBudget::settle);
 
         kept.mount(router, keepAlive);
         openAi.mount(router);

@@ -12,6 +12,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.api.routing.JobFailoverDriver;
 import shoal.verticles.api.routing.ModelRouter;
@@ -56,7 +57,11 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
                         .compose(swarm -> Future.failedFuture(unfit(model, need, swarm.models())));
             }
             Future<ObjectNode> answer = bodies.checked(request, body)
-                    .compose(warnings -> bodies.onWorker(request, () -> reader.apply(body, model.name()))
+                    .compose(warnings -> bodies.onWorker(request, () -> {
+                                EmbeddingCall call = reader.apply(body, model.name());
+                                call.countIn(RequestFootprint.of(request), model.facts());
+                                return call;
+                            })
                             .compose(call -> traced(request, need, model, call)
                                     .compose(result -> bodies.onWorker(
                                             request, () -> call.answer().apply(result))))

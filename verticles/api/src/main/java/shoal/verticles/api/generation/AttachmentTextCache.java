@@ -17,6 +17,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.api.routing.RequestQueues;
@@ -100,7 +101,10 @@ public final class AttachmentTextCache {
                                 throw ApiException.wrong("data", name + NO_BASE64);
                             })
                             .compose(sent -> read(clusterView.requester(request), sent))
-                            .map(document -> json(document, name));
+                            .map(document -> {
+                                RequestFootprint.of(request).add(bytesOf(document), "the text of " + name);
+                                return json(document, name);
+                            });
                 })
                 .onFailure(request::fail)
                 .onSuccess(json -> JsonResponses.write(request, 200, json));
@@ -117,9 +121,7 @@ public final class AttachmentTextCache {
     private static ObjectNode json(Document document, String name) {
         if (document.fault() instanceof DocumentFault fault) {
             String refusal = document.refusal(name).orElseThrow();
-            throw fault.isTooLarge()
-                    ? ApiException.of(413, "request_too_large", refusal)
-                    : ApiException.wrong("data", refusal);
+            throw fault.isTooLarge() ? ApiException.tooLarge(refusal) : ApiException.wrong("data", refusal);
         }
         var warnings = new RequestWarnings();
         document.warnings().forEach(text -> warnings.add(new JobMessage.Warning(WARNING, text)));
@@ -129,17 +131,18 @@ public final class AttachmentTextCache {
 
     /** Puts its text in the place of each file of a conversation, or why it has none. */
     Future<?> readAll(WaitingClient request, ObjectNode body, RequestWarnings warnings) {
-        return bodies.onWorker(request.user(), () -> readAllButPacked(body, warnings))
+        return bodies.onWorker(request.user(), () -> readAllButPacked(request, body, warnings))
                 .compose(packed -> Future.all(packed.stream()
                         .map(sent -> read(request, sent).map(document -> {
-                            replace(sent.part, document, warnings);
+                            replace(request, sent.part, document, warnings);
                             return document;
                         }))
                         .toList()));
     }
 
     /** Returns the files that need a process. */
-    private static List<Sent> readAllButPacked(ObjectNode body, RequestWarnings warnings) throws InterruptedException {
+    private static List<Sent> readAllButPacked(WaitingClient request, ObjectNode body, RequestWarnings warnings)
+            throws InterruptedException {
         var packed = new ArrayList<Sent>();
         for (ContentPartParser.File part : ContentPartParser.files(body).reversed()) {
             byte[] bytes = part.bytes();
@@ -148,7 +151,7 @@ public final class AttachmentTextCache {
             } else if (FileKind.of(bytes) == FileKind.PICTURE) {
                 part.becomePicture(bytes);
             } else if (!FileKind.of(bytes).isPacked()) {
-                replace(part, readNow(bytes, Pages.ALL), warnings);
+                replace(request, part, readNow(bytes, Pages.ALL), warnings);
             } else if (packed.size() < MAX_FILES) {
                 packed.add(new Sent(part, bytes, Pages.ALL));
             } else {
@@ -158,7 +161,14 @@ public final class AttachmentTextCache {
         return packed;
     }
 
-    private static void replace(ContentPartParser.File part, Document document, RequestWarnings warnings) {
+    private static long bytesOf(Document document) {
+        return RequestFootprint.bytesOf(document.text());
+    }
+
+    /** A text counts each time that it is named, also from the cache, since the prompt gets a copy for each. */
+    private static void replace(
+            WaitingClient request, ContentPartParser.File part, Document document, RequestWarnings warnings) {
+        request.footprint().addText(bytesOf(document), "its documents");
         document.warnings()
                 .forEach(text -> warnings.add(new JobMessage.Warning(
                         WARNING, (part.name().isEmpty() ? "A file" : part.name()) + ": " + text)));

@@ -15,6 +15,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
@@ -94,6 +95,17 @@ public record GenerationRequest(
         return value.asDouble(0) < 0
                 ? Frame.Generate.MAX_TOKENS
                 : (int) Math.min(value.asDouble(0), Frame.Generate.MAX_TOKENS);
+    }
+
+    /**
+     * The text that the choices have beyond what the request has brought. Each holds its own prompt's tokens.
+     *
+     * @param textBytes of the request with its documents
+     */
+    long repeatedBytes(long textBytes) {
+        long suffix =
+                prompts.getFirst() instanceof JobMessage.Prompt.Gap gap ? RequestFootprint.bytesOf(gap.after()) : 0;
+        return textBytes * (samplesPerPrompt - 1) + suffix * (prompts.size() - samplesPerPrompt);
     }
 
     /** The samples of one prompt get consecutive seeds, so the first one is the answer that n = 1 gives. */

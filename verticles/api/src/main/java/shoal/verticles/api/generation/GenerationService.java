@@ -23,6 +23,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.api.routing.ModelJson;
@@ -92,10 +93,16 @@ public final class GenerationService {
             BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
         boolean receipt = RequestFields.flag(body, "receipt");
         ModelPreset preset = models.clusterView().presetOf(model);
+        RequestFootprint footprint = requester.footprint();
         return check(requester, body)
-                .compose(warnings -> bodies.onWorker(
-                                requester.user(),
-                                () -> translator.apply(ModelJson.withDefaults(preset, body), warnings))
+                .compose(warnings -> footprint
+                        .holdDuring(bodies.onWorker(requester.user(), () -> {
+                            TranslatedRequest wanted = translator.apply(ModelJson.withDefaults(preset, body), warnings);
+                            footprint.add(
+                                    wanted.request().repeatedBytes(footprint.textBytes()),
+                                    "a prompt for each of its choices");
+                            return wanted;
+                        }))
                         .compose(wanted -> {
                             if (requester.isOver()) {
                                 return Future.succeededFuture();
@@ -114,18 +121,23 @@ public final class GenerationService {
     }
 
     private Future<RequestWarnings> check(WaitingClient requester, ObjectNode body) {
-        return bodies.checked(requester.user(), requester.route(), body)
-                .compose(
-                        warnings -> documents.readAll(requester, body, warnings).map(warnings));
+        return requester
+                .footprint()
+                .holdDuring(bodies.checked(requester.user(), requester.route(), body)
+                        .compose(warnings ->
+                                documents.readAll(requester, body, warnings).map(warnings)));
     }
 
     /** @param reader runs on a worker */
     public Future<JobMessage.Tokenized> tokenize(
             RoutingContext request, ModelCard model, Callable<JobMessage.Tokenize> reader) {
-        return bodies.onWorker(request, reader)
-                .compose(wish -> models.here()
-                        .require(model)
-                        .ask(BusAddresses.TOKENIZE, wish.by(models.clusterView().user(request))));
+        return RequestFootprint.of(request)
+                .holdDuring(bodies.onWorker(request, reader)
+                        .compose(wish -> models.here()
+                                .require(model)
+                                .ask(
+                                        BusAddresses.TOKENIZE,
+                                        wish.by(models.clusterView().user(request)))));
     }
 
     /**

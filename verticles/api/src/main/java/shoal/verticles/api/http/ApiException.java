@@ -55,6 +55,11 @@ public final class ApiException extends RuntimeException {
         return of(404, "not_found", message);
     }
 
+    /** 413: there will never be room for it. */
+    public static ApiException tooLarge(String message) {
+        return of(413, "request_too_large", message);
+    }
+
     /** 429: there is no room for it now. */
     public static ApiException busy(String message) {
         return of(429, "rate_limit_exceeded", message);

@@ -4,47 +4,64 @@ import io.vertx.core.http.HttpVersion;
 import io.vertx.ext.web.RoutingContext;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.function.Function;
 import java.util.function.IntPredicate;
 
 /**
- * Bounds what open requests hold of the process: the memory of their bodies, and a file descriptor each. A queue counts only requests, and
- * a few hundred with pictures would fill the heap. One event loop.
+ * Bounds what open requests hold of the process: the memory of their {@link RequestFootprint}s, and a file descriptor each. A queue counts
+ * only requests, and a few hundred with pictures or documents would fill the heap.
  */
 public final class HttpResourceBudget {
     /** A body is held as bytes, as a tree, and later as tokens. */
-    private static final int HEAP_PER_BODY_BYTE = 8;
-
-    /** Smaller bodies are not counted, so that a question, or the order to stop an answer, always has room. */
-    private static final int SMALL_BYTES = 8 << 10;
+    static final int HEAP_PER_BODY_BYTE = 8;
 
     /** One user leaves the rest to the others. */
     private static final double USERS_SHARE = 0.75;
 
-    private final Function<RoutingContext, String> users;
+    private static final String BODY = "its body";
+
     private final long capacityBytes;
     private final IntPredicate allowsConnections;
     private final Map<String, Long> byUser = new HashMap<>();
     private long heldBytes;
+
+    /** Of the server's event loop. */
     private int open;
 
-    public HttpResourceBudget(Function<RoutingContext, String> users) {
-        this(
-                users,
-                Math.max(
-                        2L * JsonBodyParser.MAX_WITH_IMAGES,
-                        Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE),
-                FileDescriptorLimit::allow);
+    public HttpResourceBudget() {
+        this(Math.max(2L * JsonBodyParser.MAX_WITH_IMAGES, Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE));
     }
 
-    HttpResourceBudget(Function<RoutingContext, String> users, long capacityBytes, IntPredicate allowsConnections) {
-        this.users = users;
+    public HttpResourceBudget(long capacityBytes) {
+        this(capacityBytes, FileDescriptorLimit::allow);
+    }
+
+    HttpResourceBudget(long capacityBytes, IntPredicate allowsConnections) {
         this.capacityBytes = capacityBytes;
         this.allowsConnections = allowsConnections;
     }
 
+    /** For a request that does not come by HTTP. The caller closes it. */
+    public RequestFootprint open(String user) {
+        return new RequestFootprint(this, user);
+    }
+
+    /** Returns a request's footprint, which ends with its response. */
+    RequestFootprint attach(RoutingContext request, String user) {
+        if (request.get(RequestFootprint.KEY) instanceof RequestFootprint known) {
+            return known;
+        }
+        RequestFootprint footprint = open(user);
+        request.put(RequestFootprint.KEY, footprint);
+        if (request.response().closed() || request.response().ended()) {
+            footprint.close();
+        } else {
+            request.addEndHandler(_ -> footprint.close());
+        }
+        return footprint;
+    }
+
     /** Runs before the body is read. */
-    public void reserve(RoutingContext request) {
+    public void reserve(RoutingContext request, String user) {
         if (!allowsConnections.test(open + 1)) {
             if (request.request().version() == HttpVersion.HTTP_1_1) {
                 request.response().putHeader("Connection", "close");
@@ -58,37 +75,47 @@ public final class HttpResourceBudget {
             open++;
             request.addEndHandler(_ -> open--);
         }
-        if (request.request().getHeader("Content-Length") instanceof String length) {
-            charge(request, Long.parseLong(length));
+        RequestFootprint footprint = attach(request, user);
+        // A body that is too large gets its own refusal.
+        if (request.request().getHeader("Content-Length") instanceof String length
+                && Long.parseLong(length) <= JsonBodyParser.MAX_WITH_IMAGES) {
+            footprint.add(Long.parseLong(length), BODY);
         }
         request.next();
     }
 
     /** Runs after the body is read, since a chunked one has not told its length before. */
-    public void settle(RoutingContext request) {
+    public static void settle(RoutingContext request) {
         if (!request.request().headers().contains("Content-Length")) {
-            charge(request, request.body().length());
+            RequestFootprint.of(request).add(Math.max(0, request.body().length()), BODY);
         }
         request.next();
     }
 
-    private void charge(RoutingContext request, long bytes) {
-        if (bytes <= SMALL_BYTES
-                || bytes > JsonBodyParser.MAX_WITH_IMAGES
-                || request.response().closed()) {
-            return; // One that is too large gets its own refusal.
+    /** Lets one request grow from so many bytes to so many. */
+    synchronized void charge(String user, long before, long after, String cause) {
+        long share = (long) (USERS_SHARE * capacityBytes);
+        if (after > share) {
+            throw ApiException.tooLarge("with " + cause + " the request comes to " + mebibytes(after)
+                    + " MiB, and this machine has room for " + (share >> 20) + ". Split it into several");
         }
-        String user = users.apply(request);
-        if (heldBytes + bytes > capacityBytes || byUser.getOrDefault(user, 0L) + bytes > USERS_SHARE * capacityBytes) {
+        long more = after - before;
+        if (heldBytes + more > capacityBytes || byUser.getOrDefault(user, 0L) + more > share) {
             throw ApiException.busy("the queue is full: open requests hold " + (heldBytes >> 20)
-                    + " MiB of this machine's memory. Ask again later, with fewer at a time");
+                    + " MiB of this machine's memory, and this one needs " + mebibytes(more) + " MiB more for " + cause
+                    + ". Ask again later, with fewer at a time");
         }
-        count(user, bytes);
-        request.addEndHandler(_ -> count(user, -bytes));
+        release(user, -more);
     }
 
-    private void count(String user, long bytes) {
-        heldBytes += bytes;
-        byUser.merge(user, bytes, (before, more) -> before + more == 0 ? null : before + more);
+    synchronized void release(String user, long bytes) {
+        heldBytes -= bytes;
+        if (byUser.merge(user, -bytes, Long::sum) == 0) {
+            byUser.remove(user);
+        }
+    }
+
+    private static long mebibytes(long bytes) {
+        return Math.ceilDiv(bytes, 1 << 20);
     }
 }

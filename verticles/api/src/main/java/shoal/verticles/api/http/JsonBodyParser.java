@@ -18,6 +18,7 @@ import tools.jackson.core.JsonToken;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.TokenStreamContext;
 import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -32,6 +33,9 @@ public final class JsonBodyParser {
     private static final Set<String> IMAGE_FIELDS = Set.of("url", "image_url", "data", "images", "file_data", "blob");
 
     private static final int MAX_DEPTH = 64;
+
+    /** About what a tree takes for an object, a list, a field or a string, however short. */
+    private static final int HEAP_PER_NODE = 80;
 
     /** So many requests are read at once. One takes up to a second, if it is made for that: a schema becomes a grammar there. */
     private static final int READERS = 2;
@@ -48,9 +52,11 @@ public final class JsonBodyParser {
 
     private final FairWorkerQueue turns = new FairWorkerQueue(READERS);
     private final Function<RoutingContext, String> users;
+    private final HttpResourceBudget budget;
 
     /** @param users names who a request is from; they take turns */
-    public JsonBodyParser(Vertx vertx, Function<RoutingContext, String> users) {
+    public JsonBodyParser(Vertx vertx, Function<RoutingContext, String> users, HttpResourceBudget budget) {
+        this.budget = budget;
         this.users = users;
         readers = vertx.createSharedWorkerExecutor("api-reader", READERS);
     }
@@ -66,11 +72,12 @@ public final class JsonBodyParser {
     }
 
     public Future<ObjectNode> read(RoutingContext request) {
-        return read(users.apply(request), request.body().buffer());
+        return read(budget.attach(request, users.apply(request)), request.body().buffer());
     }
 
-    public Future<ObjectNode> read(String user, @Nullable Buffer body) {
-        return onWorker(user, () -> object(body));
+    /** @param body whose own bytes are counted already */
+    public Future<ObjectNode> read(RequestFootprint footprint, @Nullable Buffer body) {
+        return footprint.holdDuring(onWorker(footprint.user(), () -> object(footprint, body)));
     }
 
     /** Holds a body against the {@link FieldSupportTable} of its route, which may change it. */
@@ -91,36 +98,54 @@ public final class JsonBodyParser {
     }
 
     static ApiException tooLarge() {
-        return ApiException.of(
-                413,
-                "request_too_large",
-                "the body has more than " + MAX_BYTES + " bytes, or more than " + MAX_WITH_IMAGES
-                        + " with its pictures and files");
+        return ApiException.tooLarge("the body has more than " + MAX_BYTES + " bytes, or more than " + MAX_WITH_IMAGES
+                + " with its pictures and files");
     }
 
+    /** Parses JSON that a request refers to, and counts it as a part of that request. It blocks. */
+    public static JsonNode include(String json, RequestFootprint footprint, String cause) {
+        Shape shape = shapeOf(JSON.createParser(json));
+        long bytes = RequestFootprint.bytesOf(json);
+        long text = bytes - shape.imageBytes;
+        footprint.addText(text, cause);
+        footprint.add(Math.max(bytes, shape.treeBytes) - text, cause);
+        return JsonMapper.shared().readTree(json);
+    }
+
+    /** @param treeBytes what its values take as a tree, apart from their text, in bytes of a body */
+    private record Shape(long imageBytes, long treeBytes) {}
+
     /** Counts without building a tree, which takes many times the size of a body of small values. */
-    private static long imageBytes(byte[] body) {
-        long bytes = 0;
-        try (JsonParser parser = JSON.createParser(body)) {
+    private static Shape shapeOf(JsonParser json) {
+        long imageBytes = 0;
+        long nodes = 0;
+        try (JsonParser parser = json) {
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
                 TokenStreamContext place = parser.streamReadContext();
                 String field = (place.inArray() ? place.getParent() : place).currentName();
                 if (token == JsonToken.VALUE_STRING && field != null && IMAGE_FIELDS.contains(field)) {
-                    bytes += parser.getStringLength();
+                    imageBytes += parser.getStringLength();
+                }
+                if (token.isStructStart() || token == JsonToken.VALUE_STRING || token == JsonToken.PROPERTY_NAME) {
+                    nodes++;
                 }
             }
-            return bytes;
         } catch (JacksonException malformed) {
-            return bytes;
+            // The tree's reader stops at the same place, and names the fault.
         }
+        return new Shape(imageBytes, nodes * HEAP_PER_NODE / HttpResourceBudget.HEAP_PER_BODY_BYTE);
     }
 
-    private static ObjectNode object(@Nullable Buffer body) {
-        if (body != null && body.length() > MAX_BYTES && body.length() - imageBytes(body.getBytes()) > MAX_BYTES) {
-            throw tooLarge();
-        }
+    private static ObjectNode object(RequestFootprint footprint, @Nullable Buffer body) {
+        byte[] bytes = body == null ? new byte[0] : body.getBytes();
         try {
-            if (body != null && JSON.readTree(body.getBytes()) instanceof ObjectNode object) {
+            Shape shape = shapeOf(JSON.createParser(bytes));
+            if (bytes.length - shape.imageBytes > MAX_BYTES) {
+                throw tooLarge();
+            }
+            footprint.setText(bytes.length - shape.imageBytes);
+            footprint.add(Math.max(0, shape.treeBytes - bytes.length), "its many small values");
+            if (JSON.readTree(bytes) instanceof ObjectNode object) {
                 return object;
             }
             throw ApiException.refused("the body is no JSON object");

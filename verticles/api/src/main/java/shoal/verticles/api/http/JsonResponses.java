@@ -1,6 +1,7 @@
 package shoal.verticles.api.http;
 
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
@@ -23,11 +24,15 @@ public final class JsonResponses {
     /** After {@link #pad} the status is 200 already, and only the body can tell an error. */
     public static void write(RoutingContext request, int status, ObjectNode json) {
         if (open(request.response(), status)) {
-            request.response()
-                    .end(
-                            EVENTS.equals(request.response().headers().get("Content-Type"))
-                                    ? Buffer.buffer("event: error\ndata: " + json + "\n\n")
-                                    : Buffer.buffer(JsonMapper.shared().writeValueAsBytes(json)));
+            Buffer body = EVENTS.equals(request.response().headers().get("Content-Type"))
+                    ? Buffer.buffer("event: error\ndata: " + json + "\n\n")
+                    : Buffer.buffer(JsonMapper.shared().writeValueAsBytes(json));
+            // A reply stays in memory until its client reads it.
+            Promise<Void> sent = Promise.promise();
+            if (request.get(RequestFootprint.KEY) instanceof RequestFootprint footprint) {
+                footprint.holdDuring(sent.future());
+            }
+            request.response().end(body).onComplete(sent);
         }
     }
 

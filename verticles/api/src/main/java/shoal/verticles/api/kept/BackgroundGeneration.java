@@ -19,6 +19,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.FailureHandler;
+import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.openai.OpenAiRoutes;
@@ -50,6 +51,7 @@ final class BackgroundGeneration {
     record Shared(
             Vertx vertx,
             JsonBodyParser bodies,
+            HttpResourceBudget budget,
             OpenAiRoutes completions,
             ApiMetrics metrics,
             Tracer tracer,
@@ -145,14 +147,17 @@ final class BackgroundGeneration {
                     answer.user,
                     shared.persons.apply(answer.user).orElse(null),
                     transcript.question().path(),
-                    span.context());
+                    span.context(),
+                    shared.budget.open(answer.user));
             this.span = span;
         }
 
         void start() {
             onEnd(failure -> endSpan(failure.orElse(null) instanceof ApiException refusal ? refusal.status() : 200));
             shared.bodies
-                    .read(user(), Buffer.buffer(Frame.copy(transcript.question().body())))
+                    .read(
+                            footprint(),
+                            Buffer.buffer(Frame.copy(transcript.question().body())))
                     .compose(body -> {
                         int most = body.at(MOST_REPEATS).asInt(0);
                         if (most > 0) {

@@ -26,6 +26,7 @@ import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFields;
@@ -64,6 +65,7 @@ public final class KeptAnswerRoutes {
             String cluster,
             OpenAiRoutes completions,
             JsonBodyParser bodies,
+            HttpResourceBudget budget,
             ApiMetrics metrics,
             Tracer tracer,
             KeptAnswerPermissions askers) {
@@ -75,7 +77,7 @@ public final class KeptAnswerRoutes {
         copies = new AnswerReplicaDriver(
                 vertx,
                 standbys,
-                new BackgroundGeneration.Shared(vertx, bodies, completions, metrics, tracer, askers::person));
+                new BackgroundGeneration.Shared(vertx, bodies, budget, completions, metrics, tracer, askers::person));
         shelf = copies.shelf();
     }
 

@@ -9,10 +9,12 @@ import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.function.ToLongFunction;
 import shoal.codec.residency.ModelCard;
 import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.node.ArrayNode;
@@ -20,6 +22,11 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** Answers {@code /infill}, {@code /tokenize}, {@code /detokenize} and {@code /props}. @param slots how many requests run at a time */
 public record LlamaCppRoutes(ModelRouter models, GenerationService generator, int slots) {
+    /** What a token takes in the tree of a reply, as {@link RequestFootprint} counts. */
+    private static final int BYTES_PER_ID = 4;
+
+    private static final int BYTES_PER_PIECE = 48;
+
     public void mount(Router router) {
         router.post("/infill").handler(models.owning(generator.route((body, _) -> InfillRequest.translate(body))));
         router.post("/tokenize").handler(models.to(this::tokenize));
@@ -38,6 +45,7 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
         return generator
                 .tokenize(
                         request, model, () -> new JobMessage.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
+                .map(tokens -> counted(request, tokens, _ -> withPieces ? BYTES_PER_PIECE : BYTES_PER_ID))
                 .onSuccess(tokens -> {
                     ObjectNode json = JsonResponses.object();
                     ArrayNode entries = json.putArray("tokens");
@@ -52,6 +60,12 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
                     }
                     JsonResponses.write(request, 200, json);
                 });
+    }
+
+    private static JobMessage.Tokenized counted(
+            RoutingContext request, JobMessage.Tokenized tokens, ToLongFunction<Integer> bytes) {
+        RequestFootprint.of(request).add(tokens.ids().stream().mapToLong(bytes).sum(), "its reply");
+        return tokens;
     }
 
     /** A part of a character is told as its bytes. */
@@ -76,6 +90,8 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
                                 new JobMessage.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")),
                                 false,
                                 false))
+                .map(tokens ->
+                        counted(request, tokens, id -> tokens.vocabulary().apply(id).length))
                 .onSuccess(tokens -> JsonResponses.write(
                         request,
                         200,

@@ -6,24 +6,28 @@ import io.vertx.ext.web.RoutingContext;
 import java.util.function.Function;
 import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.routing.DetachedClient;
 import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.driver.FairWorkerQueue;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes of OpenAI's API. */
 public record OpenAiRoutes(ModelRouter models, GenerationService generator) {
     public void mount(Router router) {
         var store = new ResponseStore(ResponseStore.CAPACITY);
+        var fetches = new FairWorkerQueue(1);
         router.post("/v1/chat/completions").handler(models.owning(generator.route(CompletionRequest::chat)));
         router.post("/v1/completions")
                 .handler(models.owning(generator.route((body, _) -> CompletionRequest.completion(body))));
         Function<RoutingContext, ResponseStoreSharing> sharing = request ->
-                new ResponseStoreSharing(store.of(models.clusterView().user(request)), models);
+                new ResponseStoreSharing(store.of(models.clusterView().user(request)), models, fetches);
         router.post("/v1/responses").handler(models.owning((request, body, model) -> {
             ResponseStoreSharing own = sharing.apply(request);
+            RequestFootprint footprint = RequestFootprint.of(request);
             ModelRouter.Route respond = generator.route(
-                    (read, warnings) -> new ResponsesApiRequest(read, own.store(), warnings).translate());
+                    (read, warnings) -> new ResponsesApiRequest(read, own.store(), footprint, warnings).translate());
             return own.fetch(body).compose(_ -> respond.answer(request, body, model));
         }));
         router.get(ResponseStoreSharing.PATH + ":id")

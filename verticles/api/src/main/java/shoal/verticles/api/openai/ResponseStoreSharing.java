@@ -11,12 +11,17 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ModelRouter;
+import shoal.verticles.driver.FairWorkerQueue;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 import tools.jackson.databind.util.RawValue;
 
-/** Lets a conversation go on with another model, whose coordinator fetches what the first one has kept. One event loop. */
-record ResponseStoreSharing(ResponseStore.View store, ModelRouter models) {
+/**
+ * Lets a conversation go on with another model, whose coordinator fetches what the first one has kept. One event loop.
+ *
+ * @param fetches gives each user one at a time, so that a crowd that names one large response fetches it once
+ */
+record ResponseStoreSharing(ResponseStore.View store, ModelRouter models, FairWorkerQueue fetches) {
     static final String PATH = "/v1/shoal/responses/";
 
     /** Ids are drawn at random. Among those who are no person, to know one is the right to read it. */
@@ -42,9 +47,13 @@ record ResponseStoreSharing(ResponseStore.View store, ModelRouter models) {
                 .filter(id -> ID.matcher(id).matches() && store.find(id) == null)
                 .distinct()
                 .toList();
-        Promise<Void> done = Promise.promise();
-        fetch(missing.iterator(), done);
-        return done.future();
+        return missing.isEmpty()
+                ? Future.succeededFuture()
+                : fetches.run(store.user, () -> {
+                    Promise<Void> done = Promise.promise();
+                    fetch(missing.stream().filter(id -> store.find(id) == null).iterator(), done);
+                    return done.future();
+                });
     }
 
     private void fetch(Iterator<String> missing, Promise<Void> done) {

@@ -20,6 +20,7 @@ import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -31,12 +32,14 @@ final class ResponsesApiRequest {
     private final ObjectNode body;
     private final RequestWarnings warnings;
     private final ResponseStore.View store;
+    private final RequestFootprint footprint;
     private final ChatBodyBuilder chat;
     private final Map<String, ResponsesApiTool> tools = new HashMap<>();
     private final ArrayNode conversation = JsonMapper.shared().createArrayNode();
-    private long recalledChars;
 
-    ResponsesApiRequest(ObjectNode body, ResponseStore.View store, RequestWarnings warnings) {
+    ResponsesApiRequest(
+            ObjectNode body, ResponseStore.View store, RequestFootprint footprint, RequestWarnings warnings) {
+        this.footprint = footprint;
         this.warnings = warnings;
         this.body = body;
         this.store = store;
@@ -139,15 +142,7 @@ final class ResponsesApiRequest {
     }
 
     private JsonNode recall(String id, String code) {
-        String json = store.get(id, code);
-        recalledChars += json.length();
-        if (recalledChars > JsonBodyParser.MAX_WITH_IMAGES) {
-            throw ApiException.wrong(
-                    "input",
-                    "input refers to more than " + JsonBodyParser.MAX_WITH_IMAGES
-                            + " characters; shorten the conversation");
-        }
-        return JsonMapper.shared().readTree(json);
+        return JsonBodyParser.include(store.get(id, code), footprint, "the earlier responses that it refers to");
     }
 
     private void item(JsonNode item, String place) {

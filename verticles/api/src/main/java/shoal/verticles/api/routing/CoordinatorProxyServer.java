@@ -29,6 +29,8 @@ import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.HttpResourceBudget;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.SameOriginCheck;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.api.requests.InFlightRequests;
@@ -60,6 +62,7 @@ public final class CoordinatorProxyServer {
     private final IntSupplier port;
     private final LocalJobSubmitter own;
     private final ApiMetrics metrics;
+    private final HttpResourceBudget budget;
     private final HttpClient client;
     private final String word;
     private final InFlightRequests requests;
@@ -77,7 +80,9 @@ public final class CoordinatorProxyServer {
             IntSupplier port,
             LocalJobSubmitter own,
             InFlightRequests requests,
-            ApiMetrics metrics) {
+            ApiMetrics metrics,
+            HttpResourceBudget budget) {
+        this.budget = budget;
         this.requests = requests;
         this.own = own;
         this.metrics = metrics;
@@ -147,7 +152,7 @@ public final class CoordinatorProxyServer {
                     stream.refuse(
                             ErrorCode.NOT_ALLOWED,
                             "a private swarm takes whole requests from its members, and no jobs.");
-                case Frame.DoorMessage _ -> job.take(frame);
+                case Frame.DoorMessage message -> job.take(message);
                 case Frame.DoorAsk ask -> {
                     if (!isTaken(ask)) {
                         stream.refuse(
@@ -194,6 +199,7 @@ public final class CoordinatorProxyServer {
         private boolean hasBegun;
         private boolean gone;
         private @Nullable JobAttempt attempt;
+        private @Nullable RequestFootprint footprint;
 
         /** Null if the other machine lists the request. */
         private InFlightRequest.@Nullable Job listed;
@@ -203,13 +209,14 @@ public final class CoordinatorProxyServer {
         }
 
         /** The first message is the job, and each further one the wish to finish or discard it. */
-        void take(Frame frame) {
+        void take(Frame.DoorMessage frame) {
             if (attempt != null && ProxyMessageCodec.isDiscard(frame)) {
                 attempt.discard();
             } else if (attempt != null) {
                 attempt.finish();
             } else if (!hasBegun) {
                 hasBegun = true;
+                int bytes = frame.message().remaining();
                 metrics.begun();
                 stream.onClose(() -> {
                     gone = true;
@@ -230,31 +237,42 @@ public final class CoordinatorProxyServer {
                                         ErrorCode.UNSUPPORTED,
                                         "this machine has several models, and the job names none. Update Shoal on yours.");
                             } else {
-                                start(meant.isEmpty() ? "" : meant.getFirst(), wish);
+                                start(meant.isEmpty() ? "" : meant.getFirst(), wish, bytes);
                             }
                         });
             }
         }
 
-        private void start(String file, ProxyMessageCodec.Addressed wish) {
+        private void start(String file, ProxyMessageCodec.Addressed wish, int bytes) {
             if (gone) {
                 return;
             }
             JobMessage.Job job = wish.job().by(user(stream.peer(), wish.job().user()));
-            if (!requests.takesJobs(file)
-                    && !(job instanceof JobMessage.StartGeneration text && text.resumed() != null)) {
+            boolean isResumed = job instanceof JobMessage.StartGeneration text && text.resumed() != null;
+            if (!requests.takesJobs(file) && !isResumed) {
                 // After NOT_READY the job's owner would ask here again and again.
                 tell(new JobMessage.GenerationEvent.Failed(
                         ErrorCode.BUSY,
                         "the machine that coordinates this model is shutting down or restarting. Ask again shortly"));
                 return;
             }
+            // Each machine keeps to its own budget, but the jobs of all of them meet here.
+            footprint = budget.open(job.user());
+            try {
+                footprint.add(isResumed ? 0 : bytes, "its prompt at the coordinator");
+            } catch (ApiException refused) {
+                String why = String.valueOf(refused.getMessage());
+                tell(
+                        refused.status() == 429
+                                ? new JobMessage.GenerationEvent.Failed(ErrorCode.BUSY, why)
+                                : new JobMessage.BadRequest(why));
+                return;
+            }
             if (!wish.isListed()) {
-
                 listed = requests.open(job.user(), file, stream.peer().id()).add(job, this::withdraw);
                 listed.sentTo(endpoint.nodeId());
             }
-            attempt = own.start(own.of(file), job, this::tell);
+            attempt = own.start(own.of(file), job, footprint, this::tell);
         }
 
         /** A bad request is an end after which no version tries another coordinator. */
@@ -289,6 +307,10 @@ public final class CoordinatorProxyServer {
             }
             if (attempt != null) {
                 attempt.stop();
+            }
+            if (footprint != null) {
+                footprint.close();
+                footprint = null;
             }
         }
     }

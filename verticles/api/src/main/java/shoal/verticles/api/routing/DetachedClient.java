@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.JsonNode;
@@ -21,10 +22,19 @@ import tools.jackson.databind.node.ObjectNode;
 /** A client who may be gone: this machine asks for the streamed answer in that client's place. It gets the stream's events as objects. */
 public abstract non-sealed class DetachedClient extends WaitingClient {
     private final String route;
+    private final RequestFootprint footprint;
     private final Promise<Optional<Throwable>> ended = Promise.promise();
 
-    protected DetachedClient(String user, @Nullable Person person, String route, @Nullable TraceContext trace) {
+    /** @param footprint is closed with the request */
+    protected DetachedClient(
+            String user,
+            @Nullable Person person,
+            String route,
+            @Nullable TraceContext trace,
+            RequestFootprint footprint) {
         super(user, person, trace);
+        this.footprint = footprint;
+        onEnd(_ -> footprint.close());
         this.route = route;
     }
 
@@ -48,6 +58,11 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     /** Frees the request's place and model, and cancels what still runs for it. */
     public final void close(@Nullable Throwable failure) {
         ended.tryComplete(Optional.ofNullable(failure));
+    }
+
+    @Override
+    public final RequestFootprint footprint() {
+        return footprint;
     }
 
     @Override

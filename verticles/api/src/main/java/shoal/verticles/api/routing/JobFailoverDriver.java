@@ -14,6 +14,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.ResponseTiming;
@@ -32,6 +33,7 @@ public final class JobFailoverDriver {
     private final ModelCard model;
     private final JobMessage.Job job;
     private final TokenQuotaMeter.Tab tab;
+    private final @Nullable RequestFootprint footprint;
     private final InFlightRequest.Job listed;
     private final Consumer<JobMessage> client;
     private final Consumer<String> awaited;
@@ -60,6 +62,7 @@ public final class JobFailoverDriver {
             ModelCard model,
             JobMessage.Job job,
             TokenQuotaMeter.Tab tab,
+            @Nullable RequestFootprint footprint,
             InFlightRequest request,
             Consumer<JobMessage> client,
             Consumer<String> awaited) {
@@ -69,6 +72,7 @@ public final class JobFailoverDriver {
         this.model = model;
         this.job = job;
         this.tab = tab;
+        this.footprint = footprint;
         inherited = job instanceof JobMessage.StartGeneration text ? text.resumed() : null;
         owner = new AnswerOwner<>(inherited == null ? Progress.NONE : inherited.progress());
         if (inherited != null) {
@@ -202,7 +206,7 @@ public final class JobFailoverDriver {
                         ? inherited
                         : new JobMessage.Resumed(accepted.prompt().ids(), wish.progress()));
         attempt = proxy.own().equals(wish.coordinator())
-                ? own.start(own.of(model.file()), next, news -> hear(number, news))
+                ? own.start(own.of(model.file()), next, footprint, news -> hear(number, news))
                 : proxy.start(wish.coordinator(), model.file(), next, news -> hear(number, news));
         if (cancelled) {
             attempt.stop(); // The client has given up at the first news, which came before the attempt was known here.

@@ -16,6 +16,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -100,8 +101,15 @@ public final class LocalJobSubmitter {
         return news == null ? "" : news.reason();
     }
 
-    /** @param heard gets the job's admission, then its news; at any time, why the swarm waits */
-    JobAttempt start(@Nullable CommandBus coordinator, JobMessage.Job wish, Consumer<JobMessage> heard) {
+    /**
+     * @param footprint of the job's request; null if it has none
+     * @param heard gets the job's admission, then its news; at any time, why the swarm waits
+     */
+    JobAttempt start(
+            @Nullable CommandBus coordinator,
+            JobMessage.Job wish,
+            @Nullable RequestFootprint footprint,
+            Consumer<JobMessage> heard) {
         var job = new Job(coordinator == null ? -1 : coordinator.coordinator(), wish, heard);
         jobs.add(job);
         if (coordinator == null) {
@@ -116,6 +124,9 @@ public final class LocalJobSubmitter {
             case JobMessage.StartGeneration generation -> coordinator.ask(BusAddresses.START_GENERATION, generation);
             case JobMessage.Embed embedding -> coordinator.ask(BusAddresses.EMBED, embedding);
         };
+        if (footprint != null) {
+            footprint.holdDuring(reply);
+        }
         reply.onComplete((admission, failure) -> job.replied(failure == null ? admission : refusal(failure)));
         return job;
     }

@@ -152,6 +152,7 @@ public final class ModelRouter {
                 model,
                 absent == null ? job : job.as(job.id(), absent.resumed()),
                 tab,
+                request == null ? null : request.footprint(),
                 request != null && request.listed instanceof InFlightRequest open
                         ? open
                         : requests.open(job.user(), model.file(), null),

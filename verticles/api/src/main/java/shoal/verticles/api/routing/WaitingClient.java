@@ -10,6 +10,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.node.ObjectNode;
@@ -67,6 +68,9 @@ public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedCl
     public boolean isTakenOver() {
         return false;
     }
+
+    /** Only a request with a body has one. */
+    public abstract RequestFootprint footprint();
 
     /** The path under which the request's fields are listed. */
     public abstract String route();

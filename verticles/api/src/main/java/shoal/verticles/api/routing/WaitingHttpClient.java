@@ -11,6 +11,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestSpans;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.node.ObjectNode;
@@ -31,6 +32,11 @@ final class WaitingHttpClient extends WaitingClient {
     @Override
     @Nullable NodeId forwarder() {
         return forwarder;
+    }
+
+    @Override
+    public RequestFootprint footprint() {
+        return RequestFootprint.of(request);
     }
 
     @Override

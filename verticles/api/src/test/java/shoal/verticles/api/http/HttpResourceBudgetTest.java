@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.vertx.core.Vertx;
 import io.vertx.ext.web.Router;
-import io.vertx.ext.web.RoutingContext;
 import io.vertx.ext.web.handler.BodyHandler;
 import java.io.InputStream;
 import java.net.URI;
@@ -30,11 +29,11 @@ final class HttpResourceBudgetTest {
 
     @BeforeEach
     void serve() {
-        var budget = new HttpResourceBudget(RoutingContext::normalizedPath, 100_000, open -> open <= 3);
+        var budget = new HttpResourceBudget(100_000, open -> open <= 3);
         Router router = Router.router(vertx);
-        router.post().handler(budget::reserve);
+        router.post().handler(request -> budget.reserve(request, request.normalizedPath()));
         router.post().handler(BodyHandler.create(false));
-        router.post().handler(budget::settle).handler(request -> {
+        router.post().handler(HttpResourceBudget::settle).handler(request -> {
             request.addEndHandler(_ -> ended.release());
             JsonResponses.pad(request);
         });

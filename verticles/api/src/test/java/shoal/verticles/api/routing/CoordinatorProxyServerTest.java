@@ -1,6 +1,9 @@
 package shoal.verticles.api.routing;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -11,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
@@ -28,8 +32,10 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.api.http.ApiMetrics;
+import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.SameOriginCheck;
 import shoal.verticles.api.requests.InFlightRequests;
+import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.ProfileReader;
@@ -136,10 +142,52 @@ class CoordinatorProxyServerTest {
                         () -> 0,
                         new LocalJobSubmitter(CommandBus.install(vertx), metrics),
                         new InFlightRequests(),
-                        metrics)
+                        metrics,
+                        new HttpResourceBudget())
                 .privateWhen(() -> true)
                 .start();
         assertEquals(List.of(ErrorCode.NOT_ALLOWED), refusals);
+    }
+
+    @Test
+    void theJobsOfOtherMachinesShareTheBudget() {
+        var held = new LinkedBlockingQueue<Promise<JobMessage.EmbedOutcome>>();
+        CommandBus bus = CommandBus.install(vertx);
+        bus.answerLocally(BusAddresses.EMBED, _ -> Future.future(held::add));
+        var metrics = new ApiMetrics();
+        var own = new LocalJobSubmitter(bus, metrics);
+        bus.tell(BusAddresses.COORDINATES, "m");
+        QuicEndpoint server = open();
+        new CoordinatorProxyServer(
+                        vertx,
+                        server,
+                        new ProfileReader().read(),
+                        null,
+                        () -> 0,
+                        own,
+                        new InFlightRequests(),
+                        metrics,
+                        new HttpResourceBudget(100_000))
+                .start();
+        Future<JobMessage> first = embed(server, "ann", 60_000);
+        Promise<JobMessage.EmbedOutcome> computing = assertDoesNotThrow(() -> held.poll(60, TimeUnit.SECONDS));
+        assertEquals(
+                ErrorCode.BUSY,
+                assertInstanceOf(JobMessage.GenerationEvent.Failed.class, await(embed(server, "ben", 60_000)))
+                        .code());
+        assertInstanceOf(JobMessage.BadRequest.class, await(embed(server, "ben", 90_000)));
+
+        computing.complete(new JobMessage.Embedded(List.of(new float[] {1}), 1));
+        assertInstanceOf(JobMessage.Embedded.class, await(first));
+        embed(server, "ben", 60_000);
+        assertNotNull(assertDoesNotThrow(() -> held.poll(60, TimeUnit.SECONDS)));
+    }
+
+    /** From a new machine. */
+    private Future<JobMessage> embed(QuicEndpoint server, String user, int bytes) {
+        var job = new JobMessage.Embed(null, List.of(new JobMessage.Prompt.Text("a".repeat(bytes))), null, 1, 0);
+        Future<FrameStream> stream = open().connect(server.contact()).compose(peer -> peer.open(StreamKind.DOOR));
+        return Future.future(outcome -> new RemoteJobAttempt(vertx, stream, "m", job.by(user), outcome::tryComplete));
     }
 
     /** Each method returns the value under its name, or hands it to its handler. A list there gets its first argument. */
@@ -217,7 +265,8 @@ class CoordinatorProxyServerTest {
                         http::actualPort,
                         own,
                         new InFlightRequests(),
-                        metrics)
+                        metrics,
+                        new HttpResourceBudget())
                 .start();
     }
 }
