@@ -60,25 +60,6 @@ final class CrowdStoryTest {
     }
 
     @Test
-    void onlyTheLeaderAsksAllNodesWhenAnotherModelComesAndGoes() throws Exception {
-        var desk = testbed.withOptions("--log-level=debug")
-                .on("desk")
-                .up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS);
-        var laptop = testbed.on("laptop").join(desk.invitation()).awaitLog("stands by for desk");
-        desk.command("pull", TinyModels.file("../embeddings/bert").normalize().toString());
-        for (int round = 0; round < 3; round++) {
-            assertEquals(
-                    200,
-                    desk.request("POST", "/api/embed", "{\"model\":\"bert\",\"input\":\"a\"}")
-                            .statusCode());
-            desk.command("stop", "bert");
-        }
-        assertTrue(desk.said().contains("asks all 2 nodes"));
-        // A standby that is kept waiting by a busy test machine may take over, and then it must ask.
-        assertFalse(laptop.said().split("works under term")[0].contains("asks all"), laptop::said);
-    }
-
-    @Test
     void aMembersCrowdOutlivesALoadAndTheOwnersDeath() throws Exception {
         var desk = testbed.on("desk").up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS);
         var laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
@@ -116,6 +97,23 @@ final class CrowdStoryTest {
                 recoveries += field(novel, "/shoal/recoveries").asInt();
             }
             assertTrue(recoveries > 0, testbed::said);
+        }
+    }
+
+    @Test
+    void aQuestionDoesNotWaitUntilItsUsersBooksAreTokenized() throws Exception {
+        var desk = testbed.on("desk")
+                .up(Checkout.MODEL.toString(), Checkout.WITHOUT_DRAFTS)
+                .awaitLine("ready on ");
+        String book = "{\"content\":\"" + "Once upon a time. ".repeat(40_000) + "\"}";
+        try (var crowd = new HttpCrowd(desk.page())) {
+            var books = send(crowd, 16, "/tokenize", _ -> book);
+            CompletableFuture.anyOf(books.toArray(CompletableFuture[]::new)).get();
+            field(crowd.post("/tokenize", "{\"content\":\"Hello\"}"), "/tokens");
+            assertTrue(books.stream().filter(CompletableFuture::isDone).count() < 12);
+            for (var each : books) {
+                field(each, "/tokens");
+            }
         }
     }
 

@@ -3,6 +3,7 @@ package shoal.verticles.coordinator.requests;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +50,9 @@ public final class RequestPreprocessor {
 
     /** A prompt that is prefilled sooner needs no word. */
     private static final long WORD_MILLIS = 1500;
+
+    /** So much text takes about a tenth of a second to tokenize. */
+    private static final int LONG_PROMPT_CHARS = 1 << 19;
 
     private final Vertx vertx;
     private final Profile profile;
@@ -144,7 +148,7 @@ public final class RequestPreprocessor {
                 ? pictures.read(model, prompt, wish.user())
                         .map(chat -> model.tokenized(chat.prompt().tokens()))
                 : onWorker(
-                        wish.user(),
+                        laneOf(wish.user(), prompt),
                         () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
     }
 
@@ -166,40 +170,66 @@ public final class RequestPreprocessor {
         int context = job.resumed() != null || job.prompt() instanceof JobMessage.Prompt.Journalled
                 ? model.contextLength(profile.compute().contextLength())
                 : driver.contextLength(profile);
-        return onWorker(job.user(), () -> PreparedRequest.of(model, job, chat)).compose(prepared -> {
-            List<Integer> prompt = prepared.prompt();
-            JobMessage.Truncation truncation = job.truncation();
-            if (truncation != null
-                    && !prepared.isResumed(job)
-                    && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
-                return onWorker(job.user(), () -> TruncatedPrompt.of(job, truncation, prompt, chat, model, context))
-                        .compose(rest -> admit(
-                                job.asking(rest.prompt(), job.maxTokens(), job.stop(), null),
-                                List.of(rest.warning()),
-                                clock));
-            }
-            if (prompt.size() >= context) {
-                LOG.info(
-                        "a request for {}: {} prompt tokens are refused, since the context is {}",
-                        model.name(),
-                        prompt.size(),
-                        context);
-                return Future.succeededFuture(new JobMessage.PromptTooLong(prompt.size(), context));
-            }
-            var accepted = new JobMessage.GenerationAccepted(
-                    preset.names().isEmpty() ? model.name() : preset.names().getFirst(),
-                    model.tokenized(prompt),
-                    Stream.of(warnings, chat == null ? List.<JobMessage.Warning>of() : chat.warnings(), shortContext())
-                            .flatMap(List::stream)
-                            .toList());
-            int maxTokens = Math.min(
-                    context - prompt.size(), job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
-            return submit(job, prepared, maxTokens, chat, clock, accepted);
-        });
+        return onWorker(laneOf(job.user(), job.prompt()), () -> PreparedRequest.of(model, job, chat))
+                .compose(prepared -> {
+                    List<Integer> prompt = prepared.prompt();
+                    JobMessage.Truncation truncation = job.truncation();
+                    if (truncation != null
+                            && !prepared.isResumed(job)
+                            && prompt.size() > Math.min(context - 1, truncation.maxTokens())) {
+                        return onWorker(
+                                        laneOf(job.user(), job.prompt()),
+                                        () -> TruncatedPrompt.of(job, truncation, prompt, chat, model, context))
+                                .compose(rest -> admit(
+                                        job.asking(rest.prompt(), job.maxTokens(), job.stop(), null),
+                                        List.of(rest.warning()),
+                                        clock));
+                    }
+                    if (prompt.size() >= context) {
+                        LOG.info(
+                                "a request for {}: {} prompt tokens are refused, since the context is {}",
+                                model.name(),
+                                prompt.size(),
+                                context);
+                        return Future.succeededFuture(new JobMessage.PromptTooLong(prompt.size(), context));
+                    }
+                    var accepted = new JobMessage.GenerationAccepted(
+                            preset.names().isEmpty()
+                                    ? model.name()
+                                    : preset.names().getFirst(),
+                            model.tokenized(prompt),
+                            Stream.of(
+                                            warnings,
+                                            chat == null ? List.<JobMessage.Warning>of() : chat.warnings(),
+                                            shortContext())
+                                    .flatMap(List::stream)
+                                    .toList());
+                    int maxTokens = Math.min(
+                            context - prompt.size(),
+                            job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
+                    return submit(job, prepared, maxTokens, chat, clock, accepted);
+                });
     }
 
-    private <T> Future<T> onWorker(String user, Callable<T> work) {
-        return tokenizing.run(user, () -> vertx.executeBlocking(work));
+    /** All programs of a machine are one user, whose question must not wait behind that user's dozens of books. */
+    private static String laneOf(String user, JobMessage.Prompt prompt) {
+        return charsOf(prompt) < LONG_PROMPT_CHARS ? user : user + " long";
+    }
+
+    private static long charsOf(@Nullable Object value) {
+        return switch (value) {
+            case String text -> text.length();
+            case JobMessage.Prompt.Text(String text) -> text.length();
+            case JobMessage.Prompt.Chat chat -> charsOf(chat.messages());
+            case Map<?, ?> fields -> charsOf(fields.values());
+            case Collection<?> values ->
+                values.stream().mapToLong(RequestPreprocessor::charsOf).sum();
+            case null, default -> 0;
+        };
+    }
+
+    private <T> Future<T> onWorker(String lane, Callable<T> work) {
+        return tokenizing.run(lane, () -> vertx.executeBlocking(work));
     }
 
     private List<JobMessage.Warning> shortContext() {
