@@ -245,13 +245,14 @@ public final class ApiVerticle extends VerticleBase {
         var bodies = new JsonBodyParser(vertx, clusterView::user, budget);
         var proxy = new CoordinatorProxyClient(
                 endpoint, clusterView, own, metrics, profile.cluster().name());
+        var meter = new TokenQuotaMeter(people);
         var models = new ModelRouter(
                 bodies,
                 clusterView,
                 proxy,
                 own,
                 new OnDemandModelLoader(vertx, bus, hasRoster, keepAlive, settings.keepAliveSeconds()),
-                new TokenQuotaMeter(people),
+                meter,
                 requests,
                 new RequestQueues(vertx, bus, queueing, metrics));
         var generator = new GenerationService(vertx, bodies, models, metrics, keepAlive);
@@ -270,7 +271,9 @@ public final class ApiVerticle extends VerticleBase {
             atStop.add(people.onChange(() -> context.runOnContext(_ -> {
                 keys.endRemoved();
                 kept.endRemoved();
+                meter.review();
             })));
+            atStop.add(people.usage().onChange(() -> context.runOnContext(_ -> meter.review())));
         }
         var status = new StatusRoutes(bus, bodies, models, metrics, coordinating);
         Router router = Router.router(vertx);

@@ -9,14 +9,18 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.TinyModels;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
@@ -129,6 +133,34 @@ final class GuardsStoryTest {
         assertTrue(desk.attempt("people", "add", "Home Assistant in the holiday flat")
                 .said()
                 .contains("more than 30 characters"));
+    }
+
+    /** A private swarm's member hands whole requests on, and only the coordinator's machine counts their tokens. */
+    @Test
+    void aLimitHoldsForACrowdThatIsHandedOn() throws Exception {
+        Computer desk = testbed.on("desk").up("--private").awaitStart();
+        desk.command("pull", TinyModels.file("../embeddings/bert").normalize().toString());
+        String[] ann = {"X-Api-Key", desk.command("people", "add", "Ann", "--key", "--daily-tokens", "100")};
+        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitStart();
+        laptop.awaitOutput("bert", "list");
+        laptop.awaitOutput("Ann", "people");
+        List<Future<HttpResponse<String>>> crowd;
+        try (var clients = Executors.newThreadPerTaskExecutor(laptop.threads())) {
+            crowd = clients.invokeAll(Collections.nCopies(
+                    150, () -> post(laptop, "/v1/embeddings", "'model':'bert','input':'a a a a a a a a'", ann)));
+        }
+        long served = 0;
+        long each = 0;
+        for (Future<HttpResponse<String>> reply : crowd) {
+            JsonNode json = Checkout.JSON.readTree(reply.get().body());
+            if (json.has("data")) {
+                each = json.requiredAt("/usage/total_tokens").asLong();
+                served += each;
+            } else {
+                assertEquals("insufficient_quota", json.at("/error/code").asString(), json::toString);
+            }
+        }
+        assertTrue(served >= 100 && served < 100 + each, served + " tokens");
     }
 
     @Test

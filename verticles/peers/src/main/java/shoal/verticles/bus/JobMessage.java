@@ -430,4 +430,7 @@ public sealed interface JobMessage {
 
     /** The coordinator cannot take a job as it is, by the client's fault. */
     record BadRequest(String message) implements JobMessage {}
+
+    /** The job's own machine has withdrawn it, since its person's tokens for today are used up. It never travels. */
+    record OverQuota(String message) implements JobMessage {}
 }

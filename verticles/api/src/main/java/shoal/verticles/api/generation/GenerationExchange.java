@@ -202,6 +202,7 @@ final class GenerationExchange {
                         overflow,
                         wanted.truncation() != null);
             case JobMessage.BadRequest(String why) -> ApiException.refused(why);
+            case JobMessage.OverQuota(String why) -> ApiException.overQuota(why);
             case JobMessage.GenerationEvent.Failed(ErrorCode code, String why) ->
                 switch (code) {
                     case BUSY -> ApiException.busy(why);

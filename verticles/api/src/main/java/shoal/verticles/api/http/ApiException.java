@@ -14,6 +14,8 @@ public final class ApiException extends RuntimeException {
     /** The code of {@link #cancelled}. */
     public static final String CANCELLED = "request_cancelled";
 
+    static final String OVER_QUOTA = "insufficient_quota";
+
     private final int status;
     private final String code;
     private final @Nullable String parameter;
@@ -58,6 +60,11 @@ public final class ApiException extends RuntimeException {
     /** 413: there will never be room for it. */
     public static ApiException tooLarge(String message) {
         return of(413, "request_too_large", message);
+    }
+
+    /** 429: a person's tokens for today are used up. */
+    public static ApiException overQuota(String message) {
+        return of(429, OVER_QUOTA, message);
     }
 
     /** 429: there is no room for it now. */

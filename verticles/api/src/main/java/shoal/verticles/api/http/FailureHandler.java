@@ -14,6 +14,10 @@ public record FailureHandler(ErrorFormat form, ApiMetrics metrics) implements Ha
     public void handle(RoutingContext request) {
         ApiException failure = explain(request);
         metrics.answered(failure.status());
+        if (failure.code().equals(ApiException.OVER_QUOTA)
+                && !request.response().headWritten()) {
+            request.response().putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
+        }
         JsonResponses.write(request, failure.status(), form.write(failure));
     }
 

@@ -89,7 +89,13 @@ public final class JobFailoverDriver {
 
     void begin(NodeId coordinator) {
         // The client hears nothing before it has this object.
-        proxy.vertx().runOnContext(_ -> driver.feed(new Input.Begin<>(coordinator)));
+        proxy.vertx().runOnContext(_ -> {
+            if (!refuseIfOverQuota()) {
+                driver.feed(new Input.Begin<>(coordinator));
+            }
+        });
+        // A booking comes in the middle of some job's news, which must be delivered first.
+        tab.onLimit(() -> proxy.vertx().runOnContext(_ -> endAtLimit()));
         carryOut(new Effect.Discover<>());
     }
 
@@ -134,6 +140,23 @@ public final class JobFailoverDriver {
         }
     }
 
+    /** Withdraws a job that has delivered nothing, if its person's tokens are used up. */
+    private boolean refuseIfOverQuota() {
+        if (hasBegun || cancelled || hasEnded || !(tab.refusal() instanceof String why)) {
+            return false;
+        }
+        client.accept(new JobMessage.OverQuota(why));
+        cancel();
+        return true;
+    }
+
+    private void endAtLimit() {
+        if (!refuseIfOverQuota() && hasBegun && !cancelled && !hasEnded && !isCutShort && !tab.isOldest()) {
+            isCutShort = true;
+            finish();
+        }
+    }
+
     private void carryOut(Effect<JobMessage> effect) {
         switch (effect) {
             case Effect.Start<JobMessage> wish -> start(wish);
@@ -153,20 +176,14 @@ public final class JobFailoverDriver {
                     proxy.coordinators(model).onSuccess(known -> driver.feed(new Input.Known<>(known)));
                 }
             }
-            case Effect.Deliver<JobMessage> _
-            when !hasBegun && tab.refusal() instanceof String why -> {
-                cancel();
-                client.accept(new JobMessage.GenerationEvent.Failed(ErrorCode.BUSY, why));
-            }
+            // Several jobs may end in one batch, and other machines book tokens too.
+            case Effect.Deliver<JobMessage> _ when refuseIfOverQuota() -> {}
+            case Effect.End<JobMessage>(JobMessage.Embedded _) when refuseIfOverQuota() -> {}
             case Effect.Deliver<JobMessage>(JobMessage piece) -> {
                 hasBegun = true;
                 clock.token();
                 spokeNanos = System.nanoTime();
                 client.accept(piece);
-                if (!isCutShort && tab.mustEnd()) {
-                    isCutShort = true;
-                    finish();
-                }
             }
             case Effect.End<JobMessage>(JobMessage last) ->
                 end(hasMoved && last instanceof JobMessage.GenerationEvent.Ended whole ? whole.timedBy(clock) : last);

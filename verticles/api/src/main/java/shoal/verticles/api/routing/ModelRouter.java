@@ -244,6 +244,9 @@ public final class ModelRouter {
             if (request.isOver()) {
                 return Future.succeededFuture(true); // No end of the response would release the model.
             }
+            if (isJob) {
+                meter.requireTokens(request); // They may have run out while it was queued, and then no model is loaded.
+            }
             SwarmModel listed = clusterView.stored(model.file()).orElse(null);
             if (!demand.isOn() || request.isForwarded() || listed == null) {
                 return begin(new Routing.Wish(model.file(), isJob, null, Set.of()));
@@ -297,6 +300,9 @@ public final class ModelRouter {
             }
             if (request.refusal.result() instanceof String why) {
                 return Future.failedFuture(ApiException.notReady(why));
+            }
+            if (wish.isJob()) {
+                meter.requireTokens(request); // The same after the wait for the model.
             }
             Duration waited =
                     request.isForwarded() ? Routing.TAKE_OVER : Duration.ofNanos(System.nanoTime() - sinceNanos);

@@ -21,6 +21,9 @@ public final class TokenQuotaMeter {
 
     private final @Nullable PeopleRecord people;
 
+    /** The jobs of people that have not ended. */
+    private final Set<Tab> open = new LinkedHashSet<>();
+
     /** The answers that have begun, the oldest first. */
     private final Set<Tab> running = new LinkedHashSet<>();
 
@@ -39,17 +42,15 @@ public final class TokenQuotaMeter {
 
     /** @throws ApiException if the request is of such a person */
     void requireTokens(WaitingClient request) {
-        if (!isFree(request)
-                && request.person() instanceof Person person
-                && refusal(person.id()) instanceof String why) {
-            request.putHeader("X-Should-Retry", "false"); // OpenAI's and Anthropic's clients obey it.
-            throw ApiException.of(429, "insufficient_quota", why);
+        if (!isFree(request) && refusal(Person.idOf(request.user())) instanceof String why) {
+            throw ApiException.overQuota(why);
         }
     }
 
-    private @Nullable String refusal(long id) {
+    private @Nullable String refusal(OptionalLong id) {
         return people != null
-                        && people.all().persons().get(id) instanceof Person person
+                        && id.isPresent()
+                        && people.all().persons().get(id.getAsLong()) instanceof Person person
                         && person.dailyTokens() > 0
                         && people.usage().tokensToday(person) >= person.dailyTokens()
                 ? String.format(
@@ -59,9 +60,18 @@ public final class TokenQuotaMeter {
                 : null;
     }
 
+    /** Tells the jobs whose persons have no tokens left. Call it when other machines' counts have come, or a limit has changed. */
+    public void review() {
+        open.stream().filter(tab -> tab.refusal() != null).forEach(tab -> tab.atLimit.run());
+    }
+
     /** @param user as {@link ClusterStateView#user} */
     Tab open(String user) {
-        return new Tab(Person.idOf(user));
+        var tab = new Tab(Person.idOf(user));
+        if (tab.person.isPresent()) {
+            open.add(tab);
+        }
+        return tab;
     }
 
     /** One job's tokens. A prompt is counted once it is known how much of it came from the cache. */
@@ -69,25 +79,29 @@ public final class TokenQuotaMeter {
         private final OptionalLong person;
         private List<Integer> unbookedPrompt = List.of();
         private int unbooked;
+        private Runnable atLimit = () -> {};
 
         private Tab(OptionalLong person) {
             this.person = person;
         }
 
-        /** Ask it before the first token: many requests may have been accepted while tokens were left.  */
+        /** @param action runs whenever the person's limit is found to be reached */
+        void onLimit(Runnable action) {
+            atLimit = action;
+        }
+
+        /** Why the job may not begin; null while tokens are left. */
         @Nullable String refusal() {
-            return person.isPresent() ? TokenQuotaMeter.this.refusal(person.getAsLong()) : null;
+            return TokenQuotaMeter.this.refusal(person);
         }
 
         /** Of a person's answers, only the oldest runs over the limit to its end. */
-        boolean mustEnd() {
-            return unbooked == 0
-                    && refusal() != null
-                    && running.stream()
-                            .filter(other -> other.person.equals(person))
-                            .findFirst()
-                            .filter(this::equals)
-                            .isEmpty();
+        boolean isOldest() {
+            return running.stream()
+                    .filter(other -> other.person.equals(person))
+                    .findFirst()
+                    .filter(this::equals)
+                    .isPresent();
         }
 
         void hear(JobMessage news) {
@@ -103,13 +117,16 @@ public final class TokenQuotaMeter {
                         count(0);
                     }
                 }
-                case JobMessage.Embedded vectors -> count(vectors.tokens());
+                case JobMessage.Embedded vectors -> {
+                    close();
+                    count(vectors.tokens());
+                }
                 case JobMessage.GenerationEvent.Ended ended -> {
                     bookPrompt(ended.cachedTokens());
                     close();
                 }
-                case JobMessage.GenerationEvent.Failed _ -> {
-                    unbookedPrompt = List.of(); // The swarm has failed, not the person.
+                case JobMessage.GenerationEvent.Failed _, JobMessage.PromptTooLong _, JobMessage.BadRequest _ -> {
+                    unbookedPrompt = List.of(); // The person has got nothing for it.
                     close();
                 }
                 default -> {}
@@ -117,7 +134,10 @@ public final class TokenQuotaMeter {
         }
 
         void close() {
-            running.remove(this);
+            open.remove(this);
+            if (!running.remove(this) && refusal() != null) {
+                unbookedPrompt = List.of(); // The limit ends it before its first token.
+            }
             List<Integer> last =
                     person.isPresent() ? lastPrompts.getOrDefault(person.getAsLong(), List.of()) : List.of();
             bookPrompt((int) IntStream.range(0, Math.min(last.size(), unbookedPrompt.size()))
@@ -140,6 +160,9 @@ public final class TokenQuotaMeter {
             unbooked = 0;
             if (people != null && person.isPresent() && tokens > 0) {
                 people.usage().count(person.getAsLong(), tokens);
+                if (refusal() != null) {
+                    review();
+                }
             }
         }
     }
