@@ -737,6 +737,7 @@ class HouseTest {
                 .forEach(user -> may(user, "verticles.forecast"));
         may("verticles.api.generation", "verticles.document", "verticles.driver");
         may("verticles.api.http", "verticles.driver");
+        may("verticles.api.openai", "verticles.driver");
 
         may("verticles.trace", "verticles.config", "codec.base", "codec.wire");
         for (String traced : List.of("api", "api.http", "api.embeddings", "api.generation", "coordinator")) {

@@ -78,7 +78,11 @@ final class SimPlacement implements SimHeartbeat.Listener {
     /** As the coordinator's verticle does, it looks at what other models have left. */
     void steer(ResidencyEffect.Steer order) {
         discover();
-        refresh(() -> feed(new UpkeepInput.Room(order.lean(), false)));
+        if (coordinator.state.engine() == null) {
+            feed(new UpkeepInput.Room(order.lean(), false));
+        } else {
+            refresh(() -> feed(new UpkeepInput.Room(order.lean(), false)));
+        }
     }
 
     /** Whether the nodes would hold the model if no other were loaded. */
@@ -154,10 +158,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     /** A standby learns in this way where the spares are. */
     private void describe(SimHost node, @Nullable Member member) {
-        if (member == null) {
-            known.remove(node);
-            feed(new UpkeepInput.Silent(node.id));
-        } else if (known.replace(node, member) != null) {
+        if (member != null && known.replace(node, member) != null) {
             feed(new UpkeepInput.Described(member));
         }
     }
