@@ -221,7 +221,7 @@ class HouseTest {
                 "codec.command",
                 "verticles.identity");
         may("verticles.cli.swarm", "codec.models", "verticles.models");
-        may("verticles.cli.machine", "codec.metainfo", "codec.models", "verticles.store");
+        may("verticles.cli.machine", "codec.metainfo", "codec.models", "verticles.models", "verticles.store");
         may("verticles.hub", "codec.models");
         may("verticles.membership", "codec.metainfo", "codec.models");
         may(

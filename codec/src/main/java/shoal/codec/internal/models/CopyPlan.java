@@ -112,18 +112,20 @@ public final class CopyPlan {
         return Optional.ofNullable(models.get(weights));
     }
 
-    /** Whether other machines have taken this one's job: each mirror of the model is on, and has all of it. */
+    /** Whether other machines have taken this one's job: each mirror of the model is on, has all of it, and guards it. */
     public boolean isRelieved(NodeId machine, ModelFiles files) {
         List<MemberDisk> others = mirrorsOf(files.root());
         return !others.isEmpty()
-                && others.stream().allMatch(disk -> !disk.id().equals(machine) && disk.isOn() && disk.hasWhole(files));
+                && others.stream()
+                        .allMatch(disk ->
+                                !disk.id().equals(machine) && disk.isOn() && !disk.isOlder() && disk.hasWhole(files));
     }
 
     private List<MemberDisk> chooseMirrors(ModelFiles files, boolean isKept) {
         boolean isOrphan = hasLostItsSource(files);
         if (isOrphan
                 && !survey().isWhole(
-                                files,
+                                weightsOf(files),
                                 seen -> !isGone(Objects.requireNonNull(
                                         disks.get(seen.member().id()))))) {
             return List.of(); // There is nothing to copy, and the room is better left to other models.
@@ -159,6 +161,7 @@ public final class CopyPlan {
         return order.stream()
                 .map(member -> Objects.requireNonNull(disks.get(member.id())))
                 .filter(disk -> chosen.stream().noneMatch(other -> other == disk) && !isSource(disk, files))
+                .filter(disk -> !(candidates.isOwner(disk.id()) && hasOrigin(files)))
                 .filter(disk -> !disk.isOlder() || firstChoice.contains(disk.id()))
                 .sorted(Comparator.comparingInt(disk -> !hasJob(disk, files) ? 2 : disk.hasWhole(files) ? 0 : 1))
                 .filter(disk -> canServe(disk, files, isKept))
@@ -230,21 +233,24 @@ public final class CopyPlan {
      * The members that a model cannot do without: those without which the machines that are on would lack a part of it, and, while these
      * lack one already, those that are off and have such a part.
      */
-    public List<Member> lostWith(ModelFiles files) {
+    public List<Member> lostWith(ModelFiles model) {
         Survey survey = survey();
+        ModelFiles files = survey.isWhole(model, _ -> true) ? model : weightsOf(model);
+        Predicate<Survey.Seen> lives =
+                seen -> disks.get(seen.member().id()) instanceof MemberDisk disk && counts(disk, files);
         if (disks.values().stream()
-                                .filter(disk -> disk.isOn() && disk.hasWhole(files))
+                                .filter(disk -> counts(disk, files) && disk.hasWhole(files))
                                 .count()
                         > 1
                 || !survey.isWhole(files, _ -> true)) {
             return List.of();
         }
-        boolean isAtHand = survey.isWhole(files, Survey.Seen::isOn);
+        boolean isAtHand = survey.isWhole(files, lives);
         return disks.values().stream()
                 .filter(disk -> {
                     Predicate<Survey.Seen> isOther = seen -> !seen.member().id().equals(disk.id());
                     return isAtHand
-                            ? disk.isOn() && !survey.isWhole(files, isOther.and(Survey.Seen::isOn))
+                            ? disk.isOn() && !survey.isWhole(files, isOther.and(lives))
                             : !survey.isWhole(files, isOther)
                                     || !disk.isOn()
                                             && files.all().stream()
@@ -252,6 +258,15 @@ public final class CopyPlan {
                 })
                 .map(MemberDisk::member)
                 .toList();
+    }
+
+    private static boolean counts(MemberDisk disk, ModelFiles files) {
+        return disk.isOn() && files.all().stream().noneMatch(file -> disk.isDeleting(file.piecesRoot()));
+    }
+
+    /** A model that has lost its projector or its adapter is still worth keeping. */
+    private static ModelFiles weightsOf(ModelFiles files) {
+        return new ModelFiles(files.weights(), null, files.facts(), files.origins(), files.shares());
     }
 
     /**
@@ -290,10 +305,19 @@ public final class CopyPlan {
                                 .anyMatch(each -> each.piecesRoot().equals(file)));
     }
 
+    /** An earlier version evicts a last copy too, and may do so at the same moment. It spares only its user's files and its shares. */
+    private boolean isSafeOnOlder(MemberDisk older, Hash256 file) {
+        return older.report().of(file).filter(held -> held.linkedBytes() > 0).isPresent()
+                || entriesWith(list, file)
+                        .anyMatch(entry -> entry.files() instanceof ModelFiles files
+                                && files.keepers().contains(older.id()));
+    }
+
     /** A machine that has not told of the file may have any piece of it. */
     private boolean hasLastLivingPiece(MemberDisk disk, Hash256 file) {
         List<DiskReport> others = disks.values().stream()
                 .filter(other -> other.isOn() && !other.id().equals(disk.id()) && !other.isDeleting(file))
+                .filter(other -> !other.isOlder() || isSafeOnOlder(other, file))
                 .map(MemberDisk::report)
                 .toList();
         if (DiskReport.cover(others, file)) {

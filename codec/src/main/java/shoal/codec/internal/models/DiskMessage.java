@@ -2,7 +2,9 @@ package shoal.codec.internal.models;
 
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
@@ -58,6 +60,19 @@ public record DiskMessage(
     /** What is worth remembering. A deletion counts only in the reply that tells of it, since no message tells of its end. */
     public DiskMessage lasting() {
         return new DiskMessage(report, intent == null ? null : new DiskIntent(intent.mirrored(), Set.of()), null);
+    }
+
+    /** Whether a file has come, gone or become whole, or the sender mirrors other models. More pieces of a download are no news. */
+    public boolean isNewsAfter(DiskMessage earlier) {
+        return !Objects.equals(lasting().intent, earlier.lasting().intent)
+                || !outline().equals(earlier.outline());
+    }
+
+    private List<?> outline() {
+        return report.held().stream()
+                .map(held -> List.of(
+                        held.root(), held.pieces().isEmpty(), held.pieces().isFull(), held.owedBytes() > 0))
+                .toList();
     }
 
     public DiskMessage with(@Nullable Attachment other) {

@@ -38,6 +38,11 @@ public record MemberDisk(
         return state == State.ON;
     }
 
+    /** The same of a machine that has failed to reply. */
+    public MemberDisk unheard() {
+        return new MemberDisk(member, State.UNHEARD, 0, report, intent);
+    }
+
     public Survey.Seen seen() {
         return new Survey.Seen(member, isOn(), report);
     }

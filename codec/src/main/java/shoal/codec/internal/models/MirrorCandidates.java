@@ -29,11 +29,16 @@ public final class MirrorCandidates {
         return all.size() > ControlPlane.SMALL_SWARM;
     }
 
+    /** The owner has not offered its disk as a standby has, so it mirrors only what has no web address. */
+    boolean isOwner(NodeId machine) {
+        return machine.equals(owner);
+    }
+
     /** Those that had room when they joined come first. The owner comes last, since most models are pulled there. */
     List<Member> inOrder() {
         return all.stream()
                 .sorted(Comparator.comparing((Member member) -> !member.canStandBy())
-                        .thenComparing(member -> member.id().equals(owner)))
+                        .thenComparing(member -> isOwner(member.id())))
                 .toList();
     }
 

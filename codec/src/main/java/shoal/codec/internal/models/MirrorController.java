@@ -30,15 +30,23 @@ public final class MirrorController implements Machine<MirrorController.Input, M
 
     private static final Backoff RETRIES = Backoff.of(Duration.ofSeconds(1), REST);
 
+    /** A machine's part in the survey of all disks. */
+    public enum Part {
+        /** The members report to it. In a small swarm each machine is one. */
+        KEEPER,
+        /** It may be next, and no event tells it when the keeper has come to count as off. */
+        CONTROLLER,
+        MEMBER
+    }
+
     public sealed interface Input {
         /** A disk, a machine's presence, the roster or the list has changed. */
         record Stirred() implements Input {}
 
         /**
-         * @param plan null if this machine has no part in it
-         * @param knowsAll whether the members report to this machine
+         * @param plan null if this machine has no part in it, or could not make it
          */
-        record Planned(@Nullable CopyPlan plan, boolean knowsAll) implements Input {}
+        record Planned(@Nullable CopyPlan plan, Part part) implements Input {}
 
         /** @param isGone false if the copy is still in use, or still needed */
         record Dropped(Hash256 weights, boolean isGone) implements Input {}
@@ -98,10 +106,13 @@ public final class MirrorController implements Machine<MirrorController.Input, M
                 attempts = 0;
                 dueNanos = Math.min(dueNanos, nowNanos + GATHER_NANOS);
             }
-            case Input.Planned(CopyPlan plan, boolean knowsAll) -> {
+            case Input.Planned(CopyPlan plan, Part part) -> {
                 isPlanning = false;
-                if (plan != null) {
-                    follow(plan, knowsAll, nowNanos);
+                boolean isSettled = plan == null ? mirrored.isEmpty() : follow(plan, part == Part.KEEPER, nowNanos);
+                if (!isSettled || part == Part.CONTROLLER) {
+                    dueNanos = Math.min(dueNanos, nowNanos + RETRIES.nanos(attempts++));
+                } else if (part == Part.KEEPER) {
+                    dueNanos = Math.min(dueNanos, nowNanos + REST.toNanos());
                 }
             }
             case Input.Dropped(Hash256 weights, boolean isGone) -> {
@@ -129,7 +140,8 @@ public final class MirrorController implements Machine<MirrorController.Input, M
         return isPlanning ? Long.MAX_VALUE : dueNanos;
     }
 
-    private void follow(CopyPlan plan, boolean knowsAll, long nowNanos) {
+    /** Returns whether nothing is left to do. */
+    private boolean follow(CopyPlan plan, boolean knowsAll, long nowNanos) {
         var stillListed = new HashSet<>(mirrored);
         stillListed.removeIf(weights -> plan.model(weights).isEmpty());
         take(plan.dutiesOf(self), stillListed);
@@ -144,10 +156,7 @@ public final class MirrorController implements Machine<MirrorController.Input, M
         if (knowsAll) {
             remind(plan, nowNanos);
         }
-        boolean isSettled = mirrored.equals(duties) && (!knowsAll || behind.isEmpty());
-        if (!isSettled || knowsAll) {
-            dueNanos = Math.min(dueNanos, nowNanos + (isSettled ? REST.toNanos() : RETRIES.nanos(attempts++)));
-        }
+        return mirrored.equals(duties) && (!knowsAll || behind.isEmpty());
     }
 
     private List<Frame.FileEntry> surplus(CopyPlan plan, ModelFiles files) {

@@ -103,6 +103,7 @@ class CopyPlanTest {
     @CsvSource({
         "####; ####, ''",
         "####; #### off, m0",
+        "####; #### deleting, m0",
         "####; ##..; ..##, ''",
         "####; ##..; ..## off, m0",
         "##..; ..##; #### off, m0 m1",
@@ -121,6 +122,7 @@ class CopyPlanTest {
         "####; ####, false, true",
         "####; #### off, false, false",
         "####; #### deleting, false, false",
+        "####; #### older, false, false",
         "####; ##..; ..##, false, true",
         "##..; ###., false, true",
         "##..; .###; #### off, false, false",

@@ -281,7 +281,8 @@ final class CopyWorld {
                 .filter(machine -> machine.member.right() == Right.COORDINATE)
                 .toList();
         List<SimCopyMachine> others = standbys.stream()
-                .filter(machine -> machine.isOn && machine != source)
+                .filter(machine ->
+                        machine.isOn && machine != source && !(machine == machines.getFirst() && canFetchAgain(files)))
                 .toList();
         int wanted = (standbys.size() > 5 ? 2 : 1) + (source.pieces(root).isFull() || canFetchAgain(files) ? 0 : 1);
         long mirrors = others.stream()

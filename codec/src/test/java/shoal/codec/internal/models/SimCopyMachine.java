@@ -178,7 +178,7 @@ final class SimCopyMachine {
     private void hear(SimCopyMachine from, DiskMessage message) {
         DiskMessage before = told.put(from.id(), message.lasting());
         offSince.remove(from.id());
-        if (toldSinceOff.add(from.id()) | !message.lasting().equals(before)) {
+        if (toldSinceOff.add(from.id()) | (before == null || message.isNewsAfter(before))) {
             stir();
         }
     }
@@ -247,7 +247,10 @@ final class SimCopyMachine {
                         ? shared()
                         : null;
                 isReminded = false;
-                after(world.delay(), () -> controller.feed(new Input.Planned(plan, knowsAll)));
+                after(
+                        world.delay(),
+                        () -> controller.feed(new Input.Planned(
+                                plan, knowsAll ? MirrorController.Part.KEEPER : MirrorController.Part.MEMBER)));
             }
             case Effect.Mirror(Set<Hash256> due, Set<Hash256> all) -> {
                 duties = due;

@@ -16,6 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.lab.Run;
@@ -189,6 +190,50 @@ final class LastCopyStoryTest {
         assertTrue(desk.machine().said().contains("first.gguf stays in the swarm"), desk::said);
         awaitRow(desk, "stories-q8_0.gguf desk, laptop any machine");
         assertAnswers(desk, "first.gguf");
+    }
+
+    @Test
+    void aModelWhoseFileIsGoneOutlastsItsName() throws Exception {
+        Path first = Files.write(testbed.directory().resolve("mine.gguf"), Checkout.variant(1));
+        Computer desk = testbed.on("desk").up(first.toString());
+        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitLine("the whole model is here");
+        desk.crash();
+        Path moved = Files.move(first, desk.home.resolve("mine.gguf"));
+        assertFalse(desk.up(moved.toString()).awaitStart().machine().said().contains("stays"), desk::said);
+        awaitRow(desk, "mine.gguf desk, laptop any machine");
+        desk.crash();
+        Files.delete(moved);
+
+        desk.up(Files.write(first, Checkout.variant(2)).toString()).awaitStart();
+
+        awaitRow(desk, "mine-earlier.gguf laptop any but laptop");
+        Path own = pull(desk, "own.gguf", 3);
+        awaitRow(desk, "own.gguf desk, laptop any machine");
+        pull(desk, "own.gguf", 4); // Who saves a file over another means to replace that.
+        awaitRow(desk, "own.gguf desk, laptop any machine");
+        assertFalse(desk.command("list").contains("own-earlier"));
+        Files.delete(own);
+        Path other = Files.write(laptop.home.resolve("own.gguf"), Checkout.variant(5));
+        String told = laptop.attempt("pull", other.toString()).said();
+        assertTrue(told.contains("stays as own-earlier.gguf"), told);
+        told = desk.attempt("cp", "mine.gguf", "own-earlier.gguf").said();
+        assertTrue(told.contains("stays as own-earlier-earlier.gguf"), told);
+        assertAnswers(desk, "own-earlier-earlier.gguf");
+    }
+
+    @Test
+    void aProjectorWhoseFileIsDeletedStaysOnItsMirror() throws Exception {
+        Path model = testbed.directory().resolve("models/seeing.gguf");
+        TinyModels.writeSeeing(0, model);
+        Computer desk = testbed.on("desk").up(model.toString());
+        testbed.on("laptop").join(desk.invitation()).awaitStart();
+        awaitRow(desk, "seeing.gguf desk, laptop any machine");
+        desk.crash();
+        Files.delete(model.resolveSibling("mmproj-F32.gguf"));
+
+        desk.restart().awaitStart().command("cp", "seeing.gguf", "eye");
+
+        assertTrue(desk.command("show", "eye").contains("vision"));
     }
 
     @Test

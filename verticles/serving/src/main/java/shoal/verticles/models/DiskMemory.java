@@ -1,7 +1,9 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Base64;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,6 +18,10 @@ final class DiskMemory {
     static final String REPORTS = "disks.json";
     static final String ABSENCES = "absences.json";
 
+    /** A download changes each report, and is written down only so often. */
+    private static final long PROGRESS_NANOS = Duration.ofMinutes(1).toNanos();
+
+    private final Map<NodeId, Written> written = new HashMap<>();
     private final PersistentJsonList<Heard> heard;
     private final PersistentJsonList<Absence> absences;
 
@@ -24,6 +30,8 @@ final class DiskMemory {
 
     /** @param since in milliseconds since 1970 */
     record Absence(String machine, long since) {}
+
+    private record Written(DiskMessage told, long nanos) {}
 
     DiskMemory(ModelListRecord book) throws IOException {
         heard = new PersistentJsonList<>(book.folder().resolve(REPORTS), Heard[].class);
@@ -37,11 +45,14 @@ final class DiskMemory {
                         each -> DiskMessage.parse(Base64.getDecoder().decode(each.report))));
     }
 
-    /** A report from the middle of a download would be written again at each piece. */
-    void note(NodeId machine, DiskMessage told) {
+    synchronized void note(NodeId machine, DiskMessage told) {
         String id = machine.toHex();
         absences.replace(each -> each.machine.equals(id), null);
-        if (told.report().held().stream().allMatch(file -> file.owedBytes() == 0)) {
+        boolean isDue = !(written.get(machine) instanceof Written last)
+                || told.isNewsAfter(last.told)
+                || System.nanoTime() - last.nanos >= PROGRESS_NANOS;
+        if (isDue && told.report().held().stream().allMatch(file -> file.owedBytes() == 0)) {
+            written.put(machine, new Written(told, System.nanoTime()));
             var lasting = new DiskMessage(new DiskReport(0, 0, told.report().held(), List.of()), told.intent(), null);
             heard.replace(
                     each -> each.machine.equals(id),

@@ -88,7 +88,16 @@ final class DiskReconcilerDriver {
     /** Call it on the context. @param weights of the models of which this machine is to have a whole copy */
     void mirror(Set<Hash256> weights) {
         duties = weights;
+        holdings.forEach((root, holding) -> {
+            if (!weights.contains(root)) {
+                holding.stopCopying();
+            }
+        });
         stir(true);
+    }
+
+    boolean isCopying(Hash256 weights) {
+        return holdings.get(weights) instanceof ModelShareFetch holding && holding.isCopying();
     }
 
     void fileChanged() {
@@ -286,7 +295,7 @@ final class DiskReconcilerDriver {
     /** A duty that has come meanwhile has found the model under way, and must have it brought again. */
     private void bring(ModelFiles files, ModelShareFetch holding, boolean isKept) {
         boolean isMirror = duties.contains(files.root());
-        boolean isDone = holding.bring(isKept, isMirror);
+        boolean isDone = holding.bring(isKept, () -> duties.contains(files.root()));
         context.runOnContext(_ ->
                 driver.feed(new Input.Brought(files, isDone && (isMirror || !duties.contains(files.root())))));
     }
@@ -338,10 +347,12 @@ final class DiskReconcilerDriver {
         }
         ModelFiles files = entry.files();
         if (files == null || !files.weights().equals(weights) || !Objects.equals(files.projector(), projector)) {
-            host.book()
-                    .models()
-                    .put(entry.withFiles(LocalModelFiles.whole(
-                            link, weights, projector, List.of(), host.book().machine())));
+            ModelFiles found = LocalModelFiles.whole(
+                    link, weights, projector, List.of(), host.book().machine());
+            ModelFiles next = files == null ? found : DisplacedModels.withLastProjector(host, files, found);
+            if (!next.equals(files)) {
+                host.book().models().put(entry.withFiles(next));
+            }
         }
         return true;
     }

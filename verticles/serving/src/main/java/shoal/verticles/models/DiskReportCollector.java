@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -67,6 +66,7 @@ final class DiskReportCollector {
     /** Each member's last report. The cluster state gets it too, and says whether it still counts. */
     private final Map<NodeId, DiskMessage> told;
 
+    private volatile @Nullable NodeId keeper;
     private volatile Listener listener = new Listener() {};
 
     interface Listener {
@@ -124,13 +124,23 @@ final class DiskReportCollector {
         }
     }
 
-    /** The answer may wait for a survey, which needs the workers. */
     private Future<DiskMessage.@Nullable Attachment> attachmentFor(DiskMessage question) {
         return question.attachment() instanceof DiskMessage.Attachment attached
-                ? Future.fromCompletionStage(
-                        CompletableFuture.supplyAsync(() -> listener.answer(attached), Thread::startVirtualThread),
-                        context)
+                ? apart(() -> listener.answer(attached))
                 : Future.succeededFuture();
+    }
+
+    /** Takes no worker, since all of them may be waiting for a survey: an eviction does so on one. */
+    private <T extends @Nullable Object> Future<T> apart(Callable<T> work) {
+        var result = new CompletableFuture<T>();
+        Thread.ofVirtual().name("disk-reports").start(() -> {
+            try {
+                result.complete(work.call());
+            } catch (Exception | Error failure) {
+                result.completeExceptionally(failure);
+            }
+        });
+        return Future.fromCompletionStage(result, context);
     }
 
     boolean isLarge() {
@@ -146,8 +156,19 @@ final class DiskReportCollector {
     }
 
     void spread() {
-        context.runOnContext(_ ->
-                GossipTargets.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, null))));
+        context.runOnContext(_ -> GossipTargets.audience(peers, book).onSuccess(all -> {
+            all.forEach(peer -> exchange(peer, null));
+            if (keeper instanceof NodeId id
+                    && !id.equals(book.machine())
+                    && all.stream().noneMatch(peer -> peer.id().equals(id))) {
+                peers.connect(id).onSuccess(peer -> exchange(peer, null));
+            }
+        }));
+    }
+
+    /** The machine that keeps the survey is not the first controller while that runs an earlier version. */
+    void spreadAlsoTo(NodeId machine) {
+        keeper = machine;
     }
 
     void remind(NodeId machine) {
@@ -195,27 +216,6 @@ final class DiskReportCollector {
 
     /** All members' disks by their last reports, without a question to any. It blocks. */
     List<MemberDisk> known() {
-        return disks(Map.of());
-    }
-
-    /** The same after a question to these. It blocks. */
-    List<MemberDisk> fresh(Predicate<NodeId> whom) {
-        return disks(replies(whom).byMachine);
-    }
-
-    /** The same, but only this machine and those that have replied to this very question count as on. It blocks. */
-    List<MemberDisk> confirmed(Predicate<NodeId> whom) {
-        Map<NodeId, DiskMessage> replies = replies(whom.or(book.machine()::equals)).byMachine;
-        return disks(replies).stream()
-                .map(disk -> replies.get(disk.id()) instanceof DiskMessage reply
-                        ? reply.of(disk.member(), MemberDisk.State.ON, 0)
-                        : disk.id().equals(book.machine())
-                                ? DiskMessage.NONE.of(disk.member(), MemberDisk.State.ON, 0)
-                                : disk.isOn() ? DiskMessage.NONE.of(disk.member(), MemberDisk.State.UNHEARD, 0) : disk)
-                .toList();
-    }
-
-    private List<MemberDisk> disks(Map<NodeId, DiskMessage> replies) {
         SwarmPicture swarm = bus.await(bus.clusterState(false));
         List<Member> members = book.roster().members();
         Function<SwarmPicture.Presence, Set<NodeId>> with = presence -> members.stream()
@@ -229,11 +229,28 @@ final class DiskReportCollector {
         return members.stream()
                 .map(member -> {
                     NodeId id = member.id();
-                    DiskMessage last = replies.getOrDefault(id, told.getOrDefault(id, DiskMessage.NONE));
+                    DiskMessage last = told.getOrDefault(id, DiskMessage.NONE);
                     return swarm.presence(id) == SwarmPicture.Presence.OFF
                             ? last.of(member, MemberDisk.State.OFF, offSince.getOrDefault(id, 0L))
                             : last.of(member, hasTold(swarm, id) ? MemberDisk.State.ON : MemberDisk.State.UNHEARD, 0);
                 })
+                .toList();
+    }
+
+    /** Asks these for new reports. It blocks. */
+    void refresh(Predicate<NodeId> whom) {
+        replies(whom);
+    }
+
+    /** As {@link #known}, but only this machine and those of these that reply to a question now count as on. It blocks. */
+    List<MemberDisk> confirmed(Predicate<NodeId> whom) {
+        Map<NodeId, DiskMessage> replies = replies(whom.or(book.machine()::equals)).byMachine;
+        return known().stream()
+                .map(disk -> replies.get(disk.id()) instanceof DiskMessage reply
+                        ? reply.of(disk.member(), MemberDisk.State.ON, 0)
+                        : disk.id().equals(book.machine())
+                                ? DiskMessage.NONE.of(disk.member(), MemberDisk.State.ON, 0)
+                                : disk.isOn() ? disk.unheard() : disk)
                 .toList();
     }
 
@@ -264,7 +281,7 @@ final class DiskReportCollector {
         for (NodeId id :
                 book.roster().members().stream().map(Member::id).filter(whom).toList()) {
             Future<DiskMessage> reply = id.equals(book.machine())
-                    ? context.executeBlocking(this::lookAtOwn, false)
+                    ? apart(this::lookAtOwn)
                     : peers.connect(id)
                             .compose(peer -> exchange(peer, null))
                             .timeout(PATIENCE_SECONDS, TimeUnit.SECONDS);
@@ -325,8 +342,7 @@ final class DiskReportCollector {
         DiskMessage message = DiskMessage.parse(Frame.copy(news.disk()));
         DiskMessage before = told.getOrDefault(peer.id(), DiskMessage.NONE);
         note(peer.id(), message.lasting());
-        if (!before.report().held().equals(message.report().held())
-                || !Objects.equals(before.intent(), message.lasting().intent())) {
+        if (message.isNewsAfter(before)) {
             listener.heardNews();
         }
         return new Taken(message, differs);

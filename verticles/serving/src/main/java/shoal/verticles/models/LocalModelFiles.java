@@ -233,9 +233,7 @@ final class LocalModelFiles {
 
     /** Whether {@link #restore} has yet to find out, by hashing, that a file which lies here is still the model's. */
     boolean mayBeRestored(Hash256 root) {
-        return !unrestored.contains(root)
-                && !hasWhole(root)
-                && claimsOf(root).stream().anyMatch(LocalModelFiles::isHere);
+        return !unrestored.contains(root) && !hasWhole(root) && hasOriginal(root);
     }
 
     /** The size of the changed file behind the link of {@code up}, until it is hashed and listed in place of these weights; 0 if it is cut short. */
@@ -266,6 +264,11 @@ final class LocalModelFiles {
 
     private static boolean isHere(Claim claim) {
         return !claim.paths.isEmpty() && claim.files().stream().allMatch(Files::exists);
+    }
+
+    /** Whether the file that this machine has served under this hash still lies in its place. */
+    boolean hasOriginal(Hash256 root) {
+        return claimsOf(root).stream().anyMatch(LocalModelFiles::isHere);
     }
 
     boolean hasWhole(Hash256 root) {

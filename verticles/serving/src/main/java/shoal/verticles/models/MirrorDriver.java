@@ -7,7 +7,6 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.Executors;
-import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
@@ -29,25 +28,25 @@ final class MirrorDriver {
     private final DiskReportCollector disks;
     private final SharedDiskSurvey shared;
     private final OwnDiskIntent intent;
-    private final Consumer<Set<Hash256>> duties;
+    private final DiskReconcilerDriver keeper;
     private final StateMachineDriver<Input, Effect> driver;
-    private volatile boolean knowsAll;
+    private volatile MirrorController.Part part = MirrorController.Part.MEMBER;
     private volatile boolean isReminded;
 
-    /** Make it on the verticle's context. @param duties hears there of the weights to copy from now on */
+    /** Make it on the verticle's context. */
     MirrorDriver(
             Context context,
             ModelsContext host,
             DiskReportCollector disks,
             SharedDiskSurvey shared,
             OwnDiskIntent intent,
-            Consumer<Set<Hash256>> duties) {
+            DiskReconcilerDriver keeper) {
         this.context = context;
         this.host = host;
         this.disks = disks;
         this.shared = shared;
         this.intent = intent;
-        this.duties = duties;
+        this.keeper = keeper;
         driver = new StateMachineDriver<>(
                 context.owner(),
                 new MirrorController(host.book().machine(), intent.now().mirrored()),
@@ -55,14 +54,14 @@ final class MirrorDriver {
                 this::carryOut);
     }
 
-    /** This machine has started or another has gone, so this one may keep the survey now. */
+    /** A machine has come or gone, so this one may keep the survey now. */
     void machinesChanged() {
         driver.feed(new Input.Stirred());
     }
 
     /** A disk, the list or the roster has changed. Most members of a large swarm wait to be reminded instead. */
     void disksChanged() {
-        if (knowsAll || hasCopies()) {
+        if (part != MirrorController.Part.MEMBER || hasCopies()) {
             driver.feed(new Input.Stirred());
         }
     }
@@ -78,9 +77,9 @@ final class MirrorDriver {
 
     private void carryOut(Effect effect) {
         switch (effect) {
-            case Effect.Plan() -> work(this::plan, new Input.Planned(null, false));
+            case Effect.Plan() -> work(this::plan, new Input.Planned(null, MirrorController.Part.CONTROLLER));
             case Effect.Mirror(Set<Hash256> due, Set<Hash256> mirrored) -> {
-                duties.accept(due);
+                keeper.mirror(due);
                 context.executeBlocking(Executors.callable(() -> intent.mirror(mirrored)))
                         .onComplete(_ -> disks.spread());
             }
@@ -109,18 +108,19 @@ final class MirrorDriver {
     private Input plan() throws Exception {
         boolean wasReminded = isReminded;
         isReminded = false;
-        knowsAll = shared.isKeptHere();
-        if (!knowsAll && !wasReminded && !hasCopies()) {
-            return new Input.Planned(null, false);
+        MirrorController.Part now = shared.part();
+        part = now;
+        if (now != MirrorController.Part.KEEPER && !wasReminded && !hasCopies()) {
+            return new Input.Planned(null, now);
         }
         disks.lookAtOwn();
-        return new Input.Planned(shared.known(), knowsAll);
+        return new Input.Planned(shared.known(), now);
     }
 
     private boolean drop(ModelFiles files, List<Frame.FileEntry> surplus) throws IOException {
         boolean hadIt = host.store().ownBytes(files.root()) > 0;
         for (Frame.FileEntry file : surplus) {
-            if (!host.store().evict(file.piecesRoot())) {
+            if (keeper.isCopying(files.root()) || !host.store().evict(file.piecesRoot())) {
                 return false;
             }
         }

@@ -197,6 +197,8 @@ record ModelListChangeHandler(
                         .notes()
                         .accept("the copy has a TEMPLATE of its own, which comes before any of the adapter");
             }
+            DisplacedModels.keep(
+                    host, name, files.root(), disks::survey, order.overlays().notes());
             book.put(ModelEntry.of(name, book.stampFor(name), original.source(), preset, files));
         } catch (IllegalArgumentException outOfBounds) {
             throw new CommandException(ErrorCode.MALFORMED, ModelsContext.reason(outOfBounds));

@@ -1,11 +1,14 @@
 package shoal.verticles.models;
 
+import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -41,6 +44,7 @@ final class ModelShareFetch {
     private volatile String awaited = "";
     private volatile boolean hasWarned;
     private volatile boolean ended;
+    private volatile TransferMessage.@Nullable FetchFile copying;
 
     ModelShareFetch(ModelsContext host, ModelFiles files) throws IOException {
         this.host = host;
@@ -82,13 +86,16 @@ final class ModelShareFetch {
     }
 
     /** One attempt, which blocks. Returns whether all is here. @param isKept whether the model stays loaded */
-    boolean bring(boolean isKept, boolean isMirror) {
+    boolean bring(boolean isKept, BooleanSupplier isMirror) {
         try {
             fetchAll(isKept, isMirror);
             return true;
         } catch (IOException | RuntimeException | Error failure) {
             trouble = owedBytes > 0 ? ModelsContext.reason(failure) : "";
-            LOG.atLevel(isKept && !ended && !hasWarned ? Level.WARN : Level.DEBUG)
+            LOG.atLevel(
+                            isKept && !ended && !hasWarned && (isMirror.getAsBoolean() || owedBytes > 0)
+                                    ? Level.WARN
+                                    : Level.DEBUG)
                     .log(
                             "{} is not whole here yet, and is tried again: {}",
                             files.weights().name(),
@@ -109,7 +116,7 @@ final class ModelShareFetch {
         host.store().release(files.root(), USER);
     }
 
-    private void fetchAll(boolean isKept, boolean isMirror) throws IOException {
+    private void fetchAll(boolean isKept, BooleanSupplier isMirror) throws IOException {
         trouble = "";
         if (!host.disk().hasWhole(files.root())
                 && !files.origins().isEmpty()
@@ -129,13 +136,39 @@ final class ModelShareFetch {
         for (Frame.FileEntry file : files.all()) {
             // The room may have shrunk since the plan, and only a model that stays loaded may evict other files.
             if (!ended
-                    && isMirror
+                    && isMirror.getAsBoolean()
                     && !host.disk().hasWhole(file.piecesRoot())
                     && (isKept
                             || file.size() - host.store().ownBytes(file.piecesRoot())
                                     <= host.disk().room())) {
-                fetch(TransferMessage.FetchFile.copy(file, host.book().right() == Right.FILES));
+                copy(file, isMirror);
             }
+        }
+    }
+
+    private void copy(Frame.FileEntry file, BooleanSupplier isMirror) {
+        TransferMessage.FetchFile wish =
+                TransferMessage.FetchFile.copy(file, host.book().right() == Right.FILES);
+        copying = wish;
+        try {
+            Future<?> done = host.bus().ask(BusAddresses.FETCH, wish);
+            if (!isMirror.getAsBoolean()) { // The duty has ended before the fetcher knew of this request.
+                stopCopying();
+            }
+            host.bus().await(done);
+        } finally {
+            copying = null;
+        }
+    }
+
+    boolean isCopying() {
+        return copying != null;
+    }
+
+    /** Ends the copy of a machine that is no mirror any more. Layers that it fetches to compute go on. */
+    void stopCopying() {
+        if (copying instanceof TransferMessage.FetchFile wish) {
+            host.bus().tell(BusAddresses.FETCH_WITHDRAWN, wish);
         }
     }
 

@@ -88,7 +88,7 @@ public final class ModelStorageVerticle extends VerticleBase {
                         false)
                 .onSuccess(_ -> {
                     keeper = new DiskReconcilerDriver(context, host, pulls, this::addToList);
-                    mirrors = new MirrorDriver(context, host, disks, shared, intent, keeper::mirror);
+                    mirrors = new MirrorDriver(context, host, disks, shared, intent, keeper);
                 })
                 .compose(_ -> vertx.executeBlocking(
                         Executors.callable(
@@ -138,7 +138,7 @@ public final class ModelStorageVerticle extends VerticleBase {
         bus.answerLocally(
                 BusAddresses.COPIES,
                 isFresh -> onThread(() -> ModelReplicationReport.of(
-                        book.models(), isFresh ? host.plan(disks.fresh(_ -> true)) : shared.recent())));
+                        book.models(), isFresh ? host.plan(disks.confirmed(_ -> true)) : shared.recent())));
         bus.listen(BusAddresses.FILE_GONE, _ -> {
             keeper.fileChanged();
             changed(true);
@@ -148,7 +148,9 @@ public final class ModelStorageVerticle extends VerticleBase {
             if (peer.id().equals(book.owner()) && peer.role() == Role.RENDEZVOUS) {
                 keeper.stir(false);
             }
-            mirrors.disksChanged();
+            if (peer.role() != Role.CLIENT) {
+                mirrors.machinesChanged();
+            }
         });
         peers.onPeerLost(peer -> {
             if (peer.role() != Role.CLIENT) {

@@ -60,13 +60,40 @@ final class PullTask {
 
     ModelEntry run() throws IOException {
         boolean isElsewhere = resolver.isElsewhere(name.typed());
-        ModelFiles files = isElsewhere ? fromWeb() : resolved();
+        ModelFiles files = withLastProjector(isElsewhere ? fromWeb() : resolved());
+        if (!isSavedOver()) {
+            DisplacedModels.keep(host, name.shown(), files.root(), disks::survey, pull::warn);
+        }
         return ModelEntry.of(
                 name.shown(),
                 pull.note().stamp(),
                 name.shown(),
                 isElsewhere ? ModelPreset.NONE : resolver.preset(name.typed()),
                 files.with(earlierOverlays(files)));
+    }
+
+    /** Whether the name's earlier file lay where the new one does. Its user has then replaced it, and wants the same of the copies. */
+    private boolean isSavedOver() throws IOException {
+        ModelListRecord book = host.book().models();
+        Path link = book.pulledLinks().resolve(file);
+        for (ModelEntry old : book.list().find(name.shown()).stream().toList()) {
+            for (Path earlier : List.of(book.pulledLinks(), book.namedLinks())) {
+                if (Files.exists(link)
+                        && Files.exists(earlier.resolve(old.file()))
+                        && Files.isSameFile(link, earlier.resolve(old.file()))) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    private ModelFiles withLastProjector(ModelFiles files) {
+        return host.list()
+                .find(name.shown())
+                .map(ModelEntry::files)
+                .map(earlier -> DisplacedModels.withLastProjector(host, earlier, files))
+                .orElse(files);
     }
 
     /** Those that the model was given under its own name outlast another pull of the same weights. */

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.member.ControlPlane;
@@ -16,6 +17,7 @@ import shoal.codec.internal.models.DiskMessage.AskSurvey;
 import shoal.codec.internal.models.DiskMessage.Row;
 import shoal.codec.internal.models.DiskMessage.SharedSurvey;
 import shoal.codec.internal.models.MemberDisk;
+import shoal.codec.internal.models.MirrorController;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelList;
 
@@ -73,8 +75,13 @@ final class SharedDiskSurvey {
         return plan(false);
     }
 
-    boolean isKeptHere() {
-        return keeper(disks.known()).equals(host.book().machine());
+    MirrorController.Part part() {
+        List<MemberDisk> all = disks.known();
+        return keeper(all).equals(host.book().machine())
+                ? MirrorController.Part.KEEPER
+                : controllers(all).anyMatch(disk -> disk.id().equals(host.book().machine()))
+                        ? MirrorController.Part.CONTROLLER
+                        : MirrorController.Part.MEMBER;
     }
 
     private CopyPlan plan(boolean isWatched) {
@@ -85,18 +92,21 @@ final class SharedDiskSurvey {
 
     /** A controller of Shoal 0.6 keeps no survey. */
     private NodeId keeper(List<MemberDisk> all) {
-        if (!disks.isLarge()) {
-            return host.book().machine();
-        }
-        Map<NodeId, MemberDisk> byId = all.stream().collect(Collectors.toMap(MemberDisk::id, disk -> disk));
-        return ControlPlane.of(
-                        host.book().roster(),
-                        id -> !(byId.get(id) instanceof MemberDisk disk) || disk.state() == MemberDisk.State.OFF)
-                .controllers()
-                .stream()
-                .filter(id -> byId.get(id) instanceof MemberDisk disk && !disk.isOlder())
+        NodeId keeper = controllers(all)
+                .filter(disk -> disks.isLarge() && !disk.isOlder())
+                .map(MemberDisk::id)
                 .findFirst()
                 .orElse(host.book().machine());
+        disks.spreadAlsoTo(keeper);
+        return keeper;
+    }
+
+    private Stream<MemberDisk> controllers(List<MemberDisk> all) {
+        Map<NodeId, MemberDisk> on = all.stream()
+                .filter(disk -> disk.state() != MemberDisk.State.OFF)
+                .collect(Collectors.toMap(MemberDisk::id, disk -> disk));
+        return ControlPlane.of(host.book().roster(), id -> !on.containsKey(id)).controllers().stream()
+                .flatMap(id -> Stream.ofNullable(on.get(id)));
     }
 
     private List<MemberDisk> own(boolean isWatched) {
@@ -106,11 +116,11 @@ final class SharedDiskSurvey {
                 long now = System.nanoTime();
                 if (!list.equals(surveyed)
                         || now - surveyedAllNanos >= (disks.isLarge() ? ALL_FRESH_NANOS : FRESH_NANOS)) {
-                    disks.fresh(_ -> true);
+                    disks.refresh(_ -> true);
                     surveyedAllNanos = System.nanoTime();
                     surveyedNanos = surveyedAllNanos;
                 } else if (now - surveyedNanos >= FRESH_NANOS) {
-                    disks.fresh(changing()::contains);
+                    disks.refresh(changing()::contains);
                     surveyedNanos = System.nanoTime();
                 }
                 surveyed = list;

@@ -16,12 +16,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
-import shoal.codec.internal.models.CopyPlan;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.models.ModelEntry;
-import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
@@ -29,8 +26,6 @@ import shoal.verticles.cli.machine.LastCopies;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.order.Reply;
 import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.JsonNode;
@@ -90,7 +85,7 @@ public final class RmCommand implements Callable<Integer> {
                 continue;
             }
             OfflineStoreListing.Item item = catalog.find(file);
-            requireOtherCopy(catalog, item);
+            LastCopies.requireOtherThan(environment, catalog, item);
             catalog.remove(item);
             boolean stays = Files.exists(item.path());
             Metainfo metainfo = item.metainfo();
@@ -102,33 +97,6 @@ public final class RmCommand implements Callable<Integer> {
                     stays ? item.path() : null);
         }
         return CommandLine.ExitCode.OK;
-    }
-
-    /** Who names a file may not know that it is all that is left of a model. Removing that model is the way to agree. */
-    private void requireOtherCopy(OfflineStoreListing catalog, OfflineStoreListing.Item item) throws IOException {
-        Path owner = catalog.root().getParent();
-        if (owner == null
-                || !catalog.isWritten(item)
-                || !(LocalSwarmRecords.open(owner).orElse(null) instanceof LocalSwarmRecords book)) {
-            return;
-        }
-        Hash256 root = item.metainfo().piecesRoot();
-        List<String> models = CopyPlan.entriesWith(book.models().list(), root)
-                .filter(entry -> !(entry.files() instanceof ModelFiles whole
-                        && whole.root().equals(root)
-                        && CopyPlan.hasOrigin(whole)))
-                .map(ModelEntry::name)
-                .toList();
-        var machine = new MachineStore(environment, owner, book);
-        for (Reply.Copies model : models.isEmpty() ? List.<Reply.Copies>of() : LastCopies.on(machine, book.name())) {
-            if (models.contains(model.model())) {
-                String others = LastCopies.uncounted(machine, book.name(), model);
-                throw new IOException(item.metainfo().name() + (others.isEmpty() ? " is" : " may be")
-                        + " the last copy of " + model.model()
-                        + ", which cannot be fetched again. " + (others.isEmpty() ? "" : others + " ")
-                        + "To delete the model on all machines, while Shoal runs: shoal rm " + model.model());
-            }
-        }
     }
 
     /** Only the running machine knows of a pull. A file of the store is meant unless the list has that very name. */

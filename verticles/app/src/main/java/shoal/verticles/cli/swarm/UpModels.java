@@ -14,9 +14,12 @@ import java.util.Objects;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.gguf.SplitSet;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.common.ErrorLine;
@@ -32,6 +35,8 @@ import shoal.verticles.machine.DownloadingModel;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.ModelListRecord;
+import shoal.verticles.models.DisplacedModels;
+import shoal.verticles.store.FileHasher;
 
 /** Finds the models of one {@code shoal up}. Of a link's model it fetches only the header, into the machine's store. */
 final class UpModels {
@@ -78,26 +83,48 @@ final class UpModels {
                 projectors.put(files.getLast(), projector);
             }
         }
-        List<ModelEntry> staying = book == null ? List.of() : onlyOnMembers(book, given);
+        List<ModelEntry> staying = book == null ? List.of() : onlyOnMembers(book);
         return seeds(given, (list, all) -> list.merge(new ModelList(staying)).naming(all, System.currentTimeMillis()));
     }
 
-    /** The members delete a model that {@code up} no longer names. One whose file is gone from here counts as pulled instead. */
-    private List<ModelEntry> onlyOnMembers(LocalSwarmRecords book, Map<String, ModelPreset> given) {
-        List<ModelEntry> staying = book.models().list().listed().stream()
-                .filter(entry -> entry.state() == ModelEntry.State.NAMED
-                        && entry.files() != null
-                        && book.roster().members().size() > 1
-                        && !given.containsKey(entry.file())
-                        && !Files.exists(SeedLinks.place(settings.store(), entry.file())))
-                .map(entry -> entry.pulledAt(entry.stamp() + 1))
-                .toList();
-        staying.forEach(entry -> Terminal.noteWrapped(
-                environment,
-                ErrorLine.printable(entry.name()
-                        + " stays in the swarm: its file is gone from here, so a member may have the last copy. To delete it: shoal rm "
-                        + entry.name())));
+    /**
+     * The members delete a model that {@code up} no longer names. One whose file is gone from here counts as pulled instead, and gets
+     * another name if other weights take its own.
+     */
+    private List<ModelEntry> onlyOnMembers(LocalSwarmRecords book) throws IOException {
+        ModelList list = book.models().list();
+        var staying = new ArrayList<ModelEntry>();
+        for (ModelEntry entry : book.roster().members().size() > 1 ? list.listed() : List.<ModelEntry>of()) {
+            if (entry.state() != ModelEntry.State.NAMED
+                    || !(entry.files() instanceof ModelFiles earlier)
+                    || SplitSet.fileNames(entry.file()).stream()
+                            .allMatch(part -> Files.exists(SeedLinks.place(settings.store(), part)))) {
+                continue;
+            }
+            Path namesake = files.stream()
+                    .filter(file -> seededName(file).equals(entry.file()))
+                    .findFirst()
+                    .orElse(null);
+            if (namesake == null) {
+                staying.add(entry.pulledAt(entry.stamp() + 1));
+                tell(entry.name()
+                        + " stays in the swarm: its file is gone from here, so a member may have the last copy."
+                        + " To delete it: shoal rm " + entry.name());
+            } else if (DisplacedModels.hasNoOtherName(list, entry) && !isMoved(earlier, namesake)) {
+                staying.add(DisplacedModels.renamed(list, entry, earlier, System.currentTimeMillis()));
+                tell(DisplacedModels.note(entry, staying.getLast()));
+            }
+        }
         return staying;
+    }
+
+    private static boolean isMoved(ModelFiles earlier, Path file) throws IOException {
+        return Files.size(file) == earlier.weights().size()
+                && new FileHasher(BlockHashers.best()).hash(file).piecesRoot().equals(earlier.root());
+    }
+
+    private void tell(String note) {
+        Terminal.noteWrapped(environment, ErrorLine.printable(note));
     }
 
     /** Takes the models of the last start that were not removed since. @param earlier null at the first start */
