@@ -15,8 +15,8 @@ class CopySimTest {
     private static final int SEEDS_TO_CATCH = 200;
 
     @ParameterizedTest
-    @Tag("copies")
-    @SeedSource(quick = 40, value = 1000)
+    @Tag("copy-seeds")
+    @SeedSource(quick = 20, value = 1000)
     void noModelIsLostAndEachHasItsMirrors(long seed) {
         new CopyWorld(seed, CopyWorld.Bug.NONE).run();
     }

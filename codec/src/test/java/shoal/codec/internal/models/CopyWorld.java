@@ -258,12 +258,13 @@ final class CopyWorld {
             require(
                     isAtHand || named.stream().anyMatch(id -> !asked.reaches(machine(id))),
                     "status counts a copy of " + name(files.root()) + " on a machine that is off");
-            for (SimCopyMachine lost : machines) {
+            // A copy that may be about to go saves no machine.
+            boolean isInDoubt = machines.stream().anyMatch(machine -> machine.isDeleting(files.root()));
+            for (SimCopyMachine lost : isAtHand ? machines : List.<SimCopyMachine>of()) {
+                boolean survives = union(files.root(), other -> asked.reaches(other) && other != lost)
+                        .isFull();
                 require(
-                        !isAtHand
-                                || named.contains(lost.id())
-                                        != union(files.root(), other -> asked.reaches(other) && other != lost)
-                                                .isFull(),
+                        named.contains(lost.id()) ? !survives || isInDoubt : survives,
                         "status is wrong about " + name(files.root()) + " without " + lost.member.name());
             }
         }

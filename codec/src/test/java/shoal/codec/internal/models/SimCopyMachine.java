@@ -96,6 +96,10 @@ final class SimCopyMachine {
         }
     }
 
+    boolean isDeleting(Hash256 root) {
+        return deleting.contains(root);
+    }
+
     boolean reaches(SimCopyMachine other) {
         return isOn && other.isOn && side == other.side;
     }

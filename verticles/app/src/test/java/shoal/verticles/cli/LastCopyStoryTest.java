@@ -105,6 +105,7 @@ final class LastCopyStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void theLastCopyOfAModelFromTheHubGoesOnlyWhileTheHubAnswers() throws Exception {
         hub.files.put("tales.gguf", Checkout.variant(1));
         Computer desk = testbed.on("desk").up(COMPUTES_NOTHING).awaitStart();
@@ -158,6 +159,7 @@ final class LastCopyStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aNewModelIsMirroredAtOnceWhileTheStandbyAndTheOwnerAreOff() throws Exception {
         Computer desk = testbed.on("desk").up().awaitStart();
         Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitStart();
@@ -178,6 +180,7 @@ final class LastCopyStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aModelOfUpWhoseFileIsGoneOutlastsTheNextUp() throws Exception {
         Path first = Files.write(testbed.directory().resolve("first.gguf"), Checkout.variant(1));
         Computer desk = testbed.on("desk").up(first.toString());
@@ -193,6 +196,7 @@ final class LastCopyStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aModelWhoseFileIsGoneOutlastsItsName() throws Exception {
         Path first = Files.write(testbed.directory().resolve("mine.gguf"), Checkout.variant(1));
         Computer desk = testbed.on("desk").up(first.toString());
@@ -222,6 +226,7 @@ final class LastCopyStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aProjectorWhoseFileIsDeletedStaysOnItsMirror() throws Exception {
         Path model = testbed.directory().resolve("models/seeing.gguf");
         TinyModels.writeSeeing(0, model);
@@ -255,6 +260,7 @@ final class LastCopyStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aLargeSwarmSharesOneSurveyAndFindsItsSecondMirrorAnywhere() throws Exception {
         Computer desk = testbed.on("desk").up(NO_ROOM, "--log-level=debug").awaitStart();
         var room = new ArrayList<Computer>();
