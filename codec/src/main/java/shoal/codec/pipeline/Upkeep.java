@@ -225,23 +225,38 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     }
 
     /**
-     * Whether the stages are to get their tasks anew once no answer runs.
+     * Whether the stages could get their tasks anew now, if no answer ran. A move or a leaving node comes first.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean mayRejoin() {
+        return routes.serving != null
+                && routes.job == null
+                && registry.leaving().isEmpty();
+    }
+
+    /**
+     * Whether the stages are to get their tasks anew, and only running answers are in the way.
      *
      * @hidden
      */
     @Internal
     public boolean awaitsIdle() {
-        return routes.serving != null && room.awaitsIdle();
+        return mayRejoin() && room.awaitsIdle();
     }
 
     /**
-     * Whether another route is being set up beside the one that serves.
+     * Whether the stages that serve are getting their tasks anew.
      *
      * @hidden
      */
     @Internal
-    public boolean isMoving() {
-        return routes.serving != null && routes.job != null;
+    public boolean isRejoining() {
+        return routes.serving != null
+                && routes.job != null
+                && routes.job.cut.equals(routes.serving.cut())
+                && routes.job.nodes.equals(routes.serving.nodes());
     }
 
     @Override

@@ -110,6 +110,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private Set<NodeId> replicas = Set.of();
     private Set<NodeId> watched = Set.of();
     private boolean awaitsIdle;
+
+    /** Whether new requests are held back, and the admitted ones have all ended. */
+    private boolean isDrained;
+
     private boolean places;
     private Liveness.Bounds idleBounds = Liveness.Bounds.LOOSE;
     private boolean isWarm;
@@ -322,7 +326,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private void reviewPause() {
         boolean held = pause.holds();
-        pause.review(engine != null && (awaitsIdle || upkeep.awaitsIdle() || held && upkeep.isMoving()), nowNanos);
+        boolean isDue = awaitsIdle && upkeep.mayRejoin() || upkeep.awaitsIdle() || held && upkeep.isRejoining();
+        pause.review(engine != null && isDue, nowNanos);
         if (engine != null && pause.holds() != held) {
             if (!held) {
                 effects.add(new EngineEffect.Note(
@@ -330,6 +335,13 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             }
             engine.holdNewRequests(pause.holds());
             tellEngine(new EngineInput.Tick());
+        }
+        boolean wasDrained = isDrained;
+        isDrained = pause.holds() && admittedCount() == 0;
+        if (isDrained && !wasDrained) {
+            // The placement reads the count of answers only at its own inputs, which may be many seconds apart.
+            placement.feed(new UpkeepInput.Tick());
+            reviewPause();
         }
     }
 

@@ -12,9 +12,11 @@ import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Receipt;
@@ -485,7 +487,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     /** All that the request needs from outside is here. */
     private void prepare(RequestState row) {
-        if (holds && row.released.isEmpty() && row.request.audience() != Request.Audience.INTERNAL) {
+        // A request that is too long goes on to its refusal, which must come before its stream begins.
+        if (holds
+                && row.released.isEmpty()
+                && row.request.audience() != Request.Audience.INTERNAL
+                && !dispatcher.isTooLong(row)) {
             hold(row);
             return;
         }
@@ -509,15 +515,29 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
     }
 
+    /** No more are held than the scheduler has places for, and the user who has most of them gives way. */
     private void hold(RequestState row) {
-        if (held.size()
-                >= settings.scheduling().maxActive() + settings.scheduling().maxQueued()) {
-            fail(row, ErrorCode.BUSY, held.size() + " requests wait already. Ask again later.");
-        } else {
-            row.status = Status.QUEUED;
-            held.add(row);
-            accept(row);
+        Scheduler.Settings limits = settings.scheduling();
+        int places = limits.maxQueued() + Math.max(0, limits.maxActive() - primary.scheduler.size());
+        row.status = Status.QUEUED;
+        held.add(row);
+        if (held.size() > places) {
+            fail(
+                    newestOfLargestUser(),
+                    ErrorCode.BUSY,
+                    "the queue is full: " + places + " requests wait already. Ask again later.");
         }
+        accept(row);
+    }
+
+    private RequestState newestOfLargestUser() {
+        Function<RequestState, String> who = row -> Users.who(row.request.user());
+        Map<String, Long> counts = held.stream().collect(Collectors.groupingBy(who, Collectors.counting()));
+        long most = Collections.max(counts.values());
+        return held.reversed().stream()
+                .filter(row -> counts.getOrDefault(who.apply(row), 0L) == most)
+                .findFirst()
+                .orElseThrow();
     }
 
     private void beginAudit(RequestState row, long session) {

@@ -71,17 +71,22 @@ final class ReplicaDispatcher {
 
     void submit(RequestState row, long session) {
         Scheduler.Request sequence = row.sequence(session, context.settings());
-        // Stages with more room may have had the request, or could be placed for it.
-        boolean mayWaitForRoom =
-                row.recoveries > 0 || row.mostLength() <= context.world().longestContext();
-        // What the primary refuses is refused whatever the load.
-        ModelReplica chosen =
-                mayWaitForRoom || row.mostLength() <= primary.scheduler.room() ? choose(row, sequence) : primary;
+        ModelReplica chosen = isTooLong(row) ? primary : choose(row, sequence);
         if (chosen != primary) {
             row.through = chosen.stages.pipeline();
         }
         hasNews = true;
-        chosen.submit(row, sequence, mayWaitForRoom || chosen != primary);
+        chosen.submit(row, sequence, mayWaitForRoom(row) || chosen != primary);
+    }
+
+    /** Whether the primary refuses it for its length, which it does whatever the load. */
+    boolean isTooLong(RequestState row) {
+        return !mayWaitForRoom(row) && row.mostLength() > primary.scheduler.room();
+    }
+
+    /** Stages with more room may have had the request, or could be placed for it. */
+    private boolean mayWaitForRoom(RequestState row) {
+        return row.recoveries > 0 || row.mostLength() <= context.world().longestContext();
     }
 
     void remove(RequestState row) {

@@ -167,6 +167,69 @@ class CoordinatorTest extends ScriptedNodes {
     }
 
     @Test
+    void theEndOfTheLastAnswerBeginsTheChangeAtOnce() {
+        awaitIdleUnderAnAnswer();
+        coordinator.awaitIdle(false);
+        tell(new UpkeepInput.Room(false, true));
+        answerFor(AdmissionPause.PATIENCE);
+        assertEquals("2 Accepted", submit(2, 3, 1));
+        String end = backUntil("1 Finished");
+        assertTrue(end.contains("their share of the memory") && !end.contains("2 Queued"), end);
+    }
+
+    /** A second node takes minutes to fetch the layer. */
+    private void beginLongMove() {
+        tell(new UpkeepInput.Came(new Member(id(1), 1064, null, Set.of(), Set.of(), "")));
+        elect(new Succession.Input.Reported(id(1), new Frame.Lease(self().id(), 1, true, 0, 0)));
+        tell(new UpkeepInput.WantsToLeave(id(0)));
+        tell(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), CUT, List.of(id(1)), 0, 64));
+        assertEquals(id(1), last(UpkeepEffect.Load.class).node());
+    }
+
+    @Test
+    void noRequestIsHeldBackWhileTheChangeWaitsForAMove() {
+        awaitIdleUnderAnAnswer();
+        tell(new UpkeepInput.Room(false, true));
+        beginLongMove();
+        answerFor(AdmissionPause.PATIENCE);
+        assertTrue(submit(2, 3, 1).contains("2 Queued"));
+    }
+
+    @Test
+    void aMoveToOtherNodesEndsThePause() {
+        awaitIdleUnderAnAnswer();
+        answerFor(AdmissionPause.PATIENCE);
+        assertEquals("2 Accepted", submit(2, 3, 1));
+        beginLongMove();
+        assertTrue(submit(3, 3, 1).contains("3 Queued"));
+    }
+
+    @Test
+    void oneUsersCrowdGivesWayToOthersDuringAPause() {
+        awaitIdleUnderAnAnswer();
+        answerFor(AdmissionPause.PATIENCE);
+        int places = SETTINGS.scheduling().maxActive() + SETTINGS.scheduling().maxQueued() - 1;
+        user = "crowd";
+        IntStream.rangeClosed(11, 10 + places).forEach(id -> assertEquals(id + " Accepted", submit(id, 3, 1)));
+        assertTrue(submit(30, 3, 1).startsWith("30 Failed(BUSY"));
+        user = "other";
+        String told = submit(31, 3, 1);
+        assertTrue(told.startsWith(10 + places + " Failed(BUSY") && told.endsWith("31 Accepted"), told);
+
+        coordinator.awaitIdle(false);
+        told = after(0);
+        assertTrue(told.contains("31 Queued") && !told.contains("Failed"), told);
+    }
+
+    @Test
+    void aRequestThatCannotFitIsRefusedBeforeItIsHeld() {
+        awaitIdleUnderAnAnswer();
+        answerFor(AdmissionPause.PATIENCE);
+        String told = submit(2, 2000, 1);
+        assertTrue(told.contains("2 Failed(CONTEXT") && !told.contains("Accepted"), told);
+    }
+
+    @Test
     void anEndlessAnswerHoldsOthersBackOnlyForAWhileAndThenForLonger() {
         var pause = new AdmissionPause();
         var changes = new ArrayList<String>();

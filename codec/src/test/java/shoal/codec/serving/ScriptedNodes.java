@@ -52,6 +52,7 @@ class ScriptedNodes extends PlainSurroundings {
     int snapshotPages;
     int outrankedBy;
     int nextToken = 5;
+    String user = "";
 
     /** For one token in one layer. */
     int tokenMicros = 1;
@@ -134,7 +135,7 @@ class ScriptedNodes extends PlainSurroundings {
                         1);
         return feed(new EngineInput.Submit(new Request(
                 id,
-                "",
+                user,
                 Request.Audience.STREAM,
                 Set.of(features),
                 Collections.nCopies(prompt, 10 + id % 10),
