@@ -89,10 +89,7 @@ final class ExternalKvCache {
 
     /** Does what is due. Call it after each of the engine's inputs. */
     void advance(EngineInput input) {
-        // A mirror finds its pages by their session, which may be computed again with the new arithmetic.
-        if (lastKeptAs != null
-                && !lastKeptAs.equals(host.keptAs())
-                && !lastKeptAs.order().equals(Arithmetic.ANY)) {
+        if (lastKeptAs != null && outdatesCopies(lastKeptAs, host.keptAs())) {
             mover.cancelCopies(_ -> true);
         }
         lastKeptAs = stages.isPlaced() ? host.keptAs() : null;
@@ -104,6 +101,11 @@ final class ExternalKvCache {
             }
             mover.advance(new EngineInput.Tick());
         }
+    }
+
+    /** A mirror finds its pages by their session, which may be computed again with the new arithmetic. The copy's name must fit them then. */
+    static boolean outdatesCopies(Arithmetic begun, @Nullable Arithmetic now) {
+        return now == null || !begun.equals(now) && !begun.equals(now.onAnyKernels());
     }
 
     long deadlineNanos() {

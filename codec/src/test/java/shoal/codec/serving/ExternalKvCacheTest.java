@@ -8,12 +8,31 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 
 /** The engine's KV cache, with a driver that knows only the released effects. */
 class ExternalKvCacheTest extends ScriptedNodes {
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            cpu                       | cpu             | false
+            by batch: any             | cpu             | false
+            by batch: any, int8 cache | cpu, int8 cache | false
+            cpu                       | by batch: any   | true
+            by batch: any, int8 cache | cpu             | true
+            by batch: any             | cpu, short RoPE | true
+            by batch: any             |                 | true
+            """)
+    void copiesGoOnOnlyIfTheirNameFitsTheNewPages(String begun, @Nullable String now, boolean areOutdated) {
+        assertEquals(
+                areOutdated,
+                ExternalKvCache.outdatesCopies(Arithmetic.parse(begun), now == null ? null : Arithmetic.parse(now)));
+    }
 
     @Test
     void promptsThatBeginAlikeShareARestoreUnlessTheyAreAnotherPersons() {
