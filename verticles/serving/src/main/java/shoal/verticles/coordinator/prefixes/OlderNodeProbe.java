@@ -18,6 +18,7 @@ import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.model.NodeArithmetics.OlderNode;
+import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
@@ -61,15 +62,15 @@ public final class OlderNodeProbe {
             return known.cache;
         }
         Future<String> cache = peer.has(Feature.PREFIXES)
-                ? here(lookUp(peer))
+                ? here(lookUp(peer, PATIENCE))
                 : Future.failedFuture(peer + " is too old to keep prefixes");
         asked.put(peer.id(), new Asked(peer, cache));
         return cache;
     }
 
-    private static Future<String> lookUp(PeerConnection peer) {
-        return peer.open(StreamKind.PREFIX)
-                .compose(stream -> {
+    static Future<String> lookUp(PeerConnection peer, Duration patience) {
+        Future<FrameStream> opening = peer.open(StreamKind.PREFIX);
+        return opening.compose(stream -> {
                     Promise<Frame> answer = Promise.promise();
                     return stream.onFrame(answer::tryComplete)
                             .onClose(() -> answer.tryFail(peer + " closed the stream without an answer"))
@@ -77,7 +78,8 @@ public final class OlderNodeProbe {
                             .onSuccess(_ -> stream.end())
                             .compose(_ -> answer.future());
                 })
-                .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
+                .timeout(patience.toMillis(), TimeUnit.MILLISECONDS)
+                .onFailure(_ -> opening.onSuccess(FrameStream::reset))
                 .compose(frame -> PrefixMessage.of(frame) instanceof PrefixMessage.Found found
                         ? Future.succeededFuture(found.cache())
                         : Future.failedFuture(peer + " has not answered a lookup"));
