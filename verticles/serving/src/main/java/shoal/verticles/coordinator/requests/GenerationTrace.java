@@ -107,7 +107,8 @@ final class GenerationTrace {
                 }
             }
             case RequestEvent.Interrupted(String why) -> interrupted(why);
-            case RequestEvent.Resumed(Pipeline through, Provenance provenance) -> resumed(through, provenance.exact());
+            case RequestEvent.Resumed(Pipeline through, Provenance provenance) ->
+                resumed(through, provenance.isOfOneProcess());
             case RequestEvent.Finished end -> end(end.reason() == Frame.StopReason.LENGTH ? "length" : "stop");
             case RequestEvent.Failed(ErrorCode code, String _) -> failed(code);
             case RequestEvent.Accepted _, RequestEvent.Embedded _ -> {}
