@@ -92,7 +92,8 @@ class ExactnessPropertyTest {
                                 .allMatch(machine -> machine.withOlder(false).equals(usual))
                         && activations == ActivationType.F32
                         && usual.deviceLayers() % LAYERS == 0
-                        && (usual.context() == LONG_CONTEXT || machines.stream().noneMatch(Machine::isOlder));
+                        && (usual.context() == LONG_CONTEXT && usual.deviceLayers() == 0
+                                || machines.stream().noneMatch(Machine::isOlder));
                 assertTrue(!areAlike, () -> "machines that compute alike give an inexact answer; " + story);
             }
         }

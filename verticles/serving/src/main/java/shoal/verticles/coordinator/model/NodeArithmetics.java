@@ -5,7 +5,6 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -28,7 +27,6 @@ public final class NodeArithmetics {
     private final KvCacheTypeSelector choice;
     private final Map<NodeId, Result.Capabilities> reports = new HashMap<>();
     private final Map<NodeId, OlderNode> older = new HashMap<>();
-    private boolean hasMetUnnamedCache;
 
     /**
      * What is known of a node of Shoal 0.6 or earlier beside its report.
@@ -58,11 +56,16 @@ public final class NodeArithmetics {
 
     public void heard(Result.Capabilities node) {
         reports.put(node.node(), node);
+        if (!isOlder(node)) {
+            older.remove(node.node());
+        }
     }
 
     public void heard(NodeId node, OlderNode told) {
-        older.put(node, told);
-        hasMetUnnamedCache |= told.hasUnnamedCache();
+        // A probe's failure may come after the first report of the upgraded node.
+        if (!(reports.get(node) instanceof Result.Capabilities report) || isOlder(report)) {
+            older.put(node, told);
+        }
     }
 
     public static boolean isOlder(Result.Capabilities node) {
@@ -71,7 +74,7 @@ public final class NodeArithmetics {
 
     /** As {@link shoal.codec.serving.Surroundings#hasMetUnnamedCache}. */
     public boolean hasMetUnnamedCache() {
-        return hasMetUnnamedCache;
+        return older.values().stream().anyMatch(OlderNode::hasUnnamedCache);
     }
 
     /** An older node's answer to a task, with all of its arithmetic. Where that cannot be known, it equals no other node's. */
@@ -83,9 +86,11 @@ public final class NodeArithmetics {
                 && !named.cache().equals(Arithmetic.INT8)) {
             named = named.withCache(cache);
         }
-        // The context that it offers is that of its setting, or what its memory holds. Only the setting changes the
-        // RoPE.
-        if (told.cache() == null || shortRopeContext > 0 && task.contextLength() <= shortRopeContext) {
+        // It offers the context of its setting, or what its memory holds. Only the setting changes the RoPE.
+        boolean mayHaveShortRope = shortRopeContext > 0 && task.contextLength() <= shortRopeContext;
+        // It names its GPU, but not the layers that have found no room there.
+        boolean mayBeSplit = !named.device().isEmpty() && !named.dependsOnBatch();
+        if (told.cache() == null || mayHaveShortRope || mayBeSplit) {
             named = named.uniqueTo(node);
         }
         return new Result.TaskAccepted(
@@ -111,10 +116,19 @@ public final class NodeArithmetics {
 
     /** For each of these nodes that computes other bits than most of them, two sentences: in what it differs, and the remedy. */
     public Map<NodeId, String> differences(ServedModel model, Collection<NodeId> nodes) {
+        if (nodes.size() < 2 || model.embedder() != null) {
+            return Map.of();
+        }
+        var texts = new HashMap<NodeId, String>();
+        for (NodeId node : nodes) {
+            if (untold(node) instanceof String what) {
+                texts.put(node, warning("does not tell " + what, "upgrade it"));
+            }
+        }
         var known = new TreeMap<NodeId, Expected>();
         nodes.forEach(node -> Optional.ofNullable(expected(model, node)).ifPresent(its -> known.put(node, its)));
-        if (known.isEmpty() || model.embedder() != null) {
-            return Map.of();
+        if (known.isEmpty()) {
+            return texts;
         }
         Map<Arithmetic, Long> counts =
                 known.values().stream().collect(Collectors.groupingBy(Expected::arithmetic, Collectors.counting()));
@@ -123,13 +137,30 @@ public final class NodeArithmetics {
                 Comparator.<Expected>comparingLong(each -> counts.getOrDefault(each.arithmetic, 0L))
                         .thenComparing(each -> each.arithmetic.corrected())
                         .thenComparingLong(each -> -each.changedSettings()));
-        var texts = new HashMap<NodeId, String>();
         known.forEach((node, its) -> {
             if (!its.arithmetic.equals(usual.arithmetic)) {
                 texts.put(node, difference(its, usual));
             }
         });
         return texts;
+    }
+
+    /** What an older node leaves out, so that {@link #complete} makes it equal no other; null if its report shows nothing of the kind. */
+    private @Nullable String untold(NodeId id) {
+        if (!(older.get(id) instanceof OlderNode told)) {
+            return null;
+        }
+        if (told.cache() == null) {
+            return "the type of its KV cache";
+        }
+        return reports.get(id) instanceof Result.Capabilities node
+                        && node.kernels().matches("(opencl|cuda):.*")
+                ? "which layers its GPU has"
+                : null;
+    }
+
+    private static String warning(String what, String remedy) {
+        return "it " + what + ", so an answer that it shares or takes over is not exact. For equal bits, " + remedy;
     }
 
     private record Difference(String what, String remedy) {}
@@ -163,10 +194,8 @@ public final class NodeArithmetics {
                                         "upgrade Shoal 0.5"))
                 .flatMap(Stream::ofNullable)
                 .toList();
-        return String.format(
-                Locale.ROOT,
-                "it computes %s, so an answer that it shares or takes over is not exact. For equal bits, %s",
-                all.stream().map(Difference::what).collect(Collectors.joining(", and ")),
+        return warning(
+                "computes " + all.stream().map(Difference::what).collect(Collectors.joining(", and ")),
                 all.stream().map(Difference::remedy).collect(Collectors.joining("; ")));
     }
 

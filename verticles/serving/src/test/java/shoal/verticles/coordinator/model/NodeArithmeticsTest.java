@@ -2,6 +2,7 @@ package shoal.verticles.coordinator.model;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -38,6 +40,11 @@ class NodeArithmeticsTest {
     private NodeId node(String kernels, String... abilities) {
         var id = new NodeId(Hash256.sha256(new byte[] {(byte) nodes.size()}));
         nodes.add(id);
+        report(id, kernels, abilities);
+        return id;
+    }
+
+    private void report(NodeId id, String kernels, String... abilities) {
         arithmetics.heard(new Result.Capabilities(
                 null,
                 null,
@@ -56,7 +63,6 @@ class NodeArithmeticsTest {
                 Set.of(),
                 true,
                 List.of(abilities)));
-        return id;
     }
 
     @Test
@@ -78,6 +84,54 @@ class NodeArithmeticsTest {
                                 + " shares or takes over is not exact. For equal bits, run there: shoal config set device cpu;"
                                 + " run there: shoal config set compute.cache auto"),
                 arithmetics.differences(model, nodes));
+    }
+
+    @Test
+    void anOlderNodeThatDoesNotTellItsCacheIsNamedOnceItHasCompany() {
+        NodeId silent = node("vector");
+        arithmetics.heard(silent, new NodeArithmetics.OlderNode(null, false));
+        assertEquals(Map.of(), arithmetics.differences(model, nodes));
+
+        node("vector", AUTO);
+        assertEquals(
+                Map.of(
+                        silent,
+                        "it does not tell the type of its KV cache, so an answer that it shares or takes over is not exact."
+                                + " For equal bits, upgrade it"),
+                arithmetics.differences(model, nodes));
+    }
+
+    @Test
+    void anOlderNodesGpuEqualsNoOtherSinceItMayHaveOnlySomeLayers() {
+        NodeId older = node("opencl:0");
+        node("opencl:0", AUTO);
+        var told = new NodeArithmetics.OlderNode("f16", true);
+        UnaryOperator<String> completed = order -> NodeArithmetics.complete(
+                        new Result.TaskAccepted(1, 0, true, 1, true, order, 0, Result.HeldCopies.NONE, 512),
+                        older,
+                        told,
+                        0)
+                .order();
+        assertNotEquals("opencl:0 and vector", completed.apply("opencl:0 and vector"));
+        assertEquals("by batch: ggml:0", completed.apply("by batch: ggml:0"));
+        assertEquals("cpu", completed.apply("cpu"));
+
+        arithmetics.heard(older, told);
+        Map<NodeId, String> differences = arithmetics.differences(model, nodes);
+        assertEquals(Set.of(older), differences.keySet());
+        assertTrue(differences.get(older).startsWith("it does not tell which layers its GPU has"));
+    }
+
+    @Test
+    void anUpgradedNodeNoLongerHasAnUnnamedCache() {
+        NodeId laptop = node("vector");
+        var told = new NodeArithmetics.OlderNode("q8_0", true);
+        arithmetics.heard(laptop, told);
+        report(laptop, "vector", AUTO);
+        assertFalse(arithmetics.hasMetUnnamedCache());
+
+        arithmetics.heard(laptop, told);
+        assertFalse(arithmetics.hasMetUnnamedCache(), "a late answer of the earlier process");
     }
 
     @Test
