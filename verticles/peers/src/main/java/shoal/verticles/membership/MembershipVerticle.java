@@ -234,9 +234,18 @@ public final class MembershipVerticle extends VerticleBase {
             unanswered.add(id);
             peers.connect(id)
                     .onSuccess(_ -> unanswered.remove(id))
-                    .compose(exchange::with, _ -> callAsGuest(id))
+                    .compose(
+                            exchange::with,
+                            failure -> isTurnedAway(failure) ? callAsGuest(id) : Future.succeededFuture())
                     .onComplete(_ -> calling.remove(id));
         }
+    }
+
+    /** A machine that is silent or full would treat a guest no better, and a second handshake would only add to its work. */
+    private static boolean isTurnedAway(Throwable failure) {
+        return failure instanceof PeerRefusedException refused
+                && refused.code() != ErrorCode.LOST
+                && refused.code() != ErrorCode.BUSY;
     }
 
     private static boolean isRefusal(@Nullable Throwable failure) {

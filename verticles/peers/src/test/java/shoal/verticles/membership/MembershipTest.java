@@ -10,6 +10,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -56,6 +58,7 @@ import shoal.verticles.order.Reply;
 import shoal.verticles.order.RequestList;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
+import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 
@@ -287,6 +290,24 @@ final class MembershipTest {
         new Administrator(owner.book).remove("attic");
         start("attic").await(book -> book.right() == Right.GUEST);
         assertEquals(Optional.empty(), LocalSwarmRecords.open(directory.resolve("attic")));
+    }
+
+    @Test
+    void aSilentOwnerIsNotDialledAgainAsAGuest() throws Exception {
+        LocalSwarmRecords book = admit("attic", Right.ASK);
+        owner.peers.close().await();
+        QuicEndpoint peers = open(book.key(), book.admission());
+        var dials = new LinkedBlockingQueue<String>();
+        var watched = (PeerNetwork) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {PeerNetwork.class}, (_, method, arguments) -> {
+                    if (List.of("connect", "connectAsGuest").contains(method.getName())) {
+                        dials.add(method.getName());
+                    }
+                    return method.invoke(peers, arguments);
+                });
+        vertx.deployVerticle(new MembershipVerticle(watched, bus, book, Duration.ofMillis(100)))
+                .await();
+        assertEquals(List.of("connect", "connect"), List.of(dials.take(), dials.take()));
     }
 
     @Test
