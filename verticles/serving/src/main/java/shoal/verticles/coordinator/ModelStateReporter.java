@@ -82,6 +82,11 @@ final class ModelStateReporter {
         this.listener = listener;
         members = upkeep.members();
         members.leaveAlone(node -> ended || barred.contains(node));
+        members.onLateReport(node -> {
+            if (driver.engine() != null && offered.containsKey(node) && hasOtherShare()) {
+                rejoin();
+            }
+        });
     }
 
     /** Completes when the machines are known, so that the first placement is not made with this one alone. */

@@ -93,6 +93,9 @@ public final class HeartbeatMonitor {
             var begun = new Watched(node);
             watched.put(node.id(), begun);
             begun.start();
+        } else {
+            known.heartbeatsWhileLost =
+                    0; // It has just been heard of, so it must not be given up before its next heartbeat.
         }
     }
 

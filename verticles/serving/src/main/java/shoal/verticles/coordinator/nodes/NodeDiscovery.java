@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -73,6 +74,9 @@ public final class NodeDiscovery {
     /** No plan waits for these until they have replied again. */
     private final Set<NodeId> late = new HashSet<>();
 
+    /** The known nodes whose last question has failed, and that will be asked again. */
+    private final Set<NodeId> retrying = new HashSet<>();
+
     /** Those that have answered, and are no nodes. */
     private final Set<NodeId> others = new HashSet<>();
 
@@ -80,6 +84,7 @@ public final class NodeDiscovery {
     private Predicate<NodeId> barred = _ -> false;
     private Predicate<NodeId> excluded = _ -> false;
     private Predicate<NodeId> foreign = _ -> false;
+    private Consumer<NodeId> lateReports = _ -> {};
     private boolean discovering;
 
     public interface Listener {
@@ -204,8 +209,11 @@ public final class NodeDiscovery {
         if (!node.role().equals(Role.NODE.text())) {
             others.add(id);
         } else if (!isShunned(id)) {
-            known.put(id, node);
             watch.over(node.contact());
+            if (watch.isLost(id)) {
+                return; // No second loss would be reported. The node is asked again when its heartbeats are back.
+            }
+            known.put(id, node);
             bus.tell(
                     BusAddresses.MILESTONE,
                     new LifecycleMessage.Reached(StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
@@ -242,7 +250,8 @@ public final class NodeDiscovery {
 
     private Future<Void> waitFor(NodeId id, Future<?> reply) {
         reply.onSuccess(_ -> late.remove(id));
-        return late.contains(id)
+        reply.onFailure(_ -> retryLater(id));
+        Future<Void> waited = late.contains(id)
                 ? Future.succeededFuture()
                 : CapabilityClient.waitFor(reply, patience)
                         .onSuccess(_ -> {
@@ -251,6 +260,29 @@ public final class NodeDiscovery {
                             }
                         })
                         .mapEmpty();
+        return waited.onSuccess(_ -> {
+            if (!reply.isComplete()) {
+                reply.onSuccess(_ -> lateReports.accept(id));
+            }
+        });
+    }
+
+    /** The callers have gone on with the node's last report, and none of them would ask again. */
+    private void retryLater(NodeId id) {
+        if (known.containsKey(id) && retrying.add(id)) {
+            vertx.setTimer(patience.toMillis(), _ -> {
+                retrying.remove(id);
+                if (known.containsKey(id) && watch.isAlive(id)) {
+                    late.add(id);
+                    refresh(id);
+                }
+            });
+        }
+    }
+
+    /** Tells of each report that came after its caller had gone on without it. */
+    public void onLateReport(Consumer<NodeId> action) {
+        lateReports = action;
     }
 
     /** These are not counted on, however often they come. */
@@ -274,6 +306,7 @@ public final class NodeDiscovery {
 
     public void gone(NodeId id) {
         known.remove(id);
+        late.remove(id);
     }
 
     /** What a node said of itself, or null if nothing is known of it. */

@@ -16,6 +16,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -51,6 +52,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
             .read();
     private final BlockingQueue<NodeId> joined = new LinkedBlockingQueue<>();
     private final BlockingQueue<NodeId> described = new LinkedBlockingQueue<>();
+    private @Nullable HeartbeatMonitor watch;
 
     /** A node whose heartbeats arrive, and whose replies the test can hold back. */
     private final class Node {
@@ -58,10 +60,11 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         final NodeId id = endpoint.nodeId();
         final AtomicInteger questions = new AtomicInteger();
         final BlockingQueue<Promise<String>> held = new LinkedBlockingQueue<>();
+        final String heartbeats;
         volatile boolean isSlow;
 
         Node() {
-            vertx.deployVerticle(new HeartbeatVerticle(endpoint, bus, profile, Role.NODE))
+            heartbeats = vertx.deployVerticle(new HeartbeatVerticle(endpoint, bus, profile, Role.NODE))
                     .await();
             bus.answer(id, _ -> {
                         questions.incrementAndGet();
@@ -164,6 +167,53 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         assertTrue(isWorking(members, node));
     }
 
+    @Test
+    void aReportThatNobodyWaitsForIsToldAndAFailedQuestionIsRepeated() throws InterruptedException {
+        var node = new Node();
+        NodeDiscovery members = meet(node);
+        var cores = new LinkedBlockingQueue<Integer>();
+        context.runOnContext(_ -> members.onLateReport(
+                id -> cores.add(Objects.requireNonNull(members.get(id)).cores())));
+        node.isSlow = true;
+        onLoop(members::refresh);
+        node.held.take().complete(node.reply(2));
+        assertEquals(2, cores.take());
+
+        onLoop(members::refresh);
+        node.held.take().fail("no reply");
+        node.held.take().fail("no reply");
+        node.held.take().complete(node.reply(3));
+        assertEquals(3, cores.take());
+    }
+
+    @Test
+    void aNodeThatRepliesWhileItIsLostAndThenDiesIsNotKept() throws InterruptedException {
+        var node = new Node();
+        vertx.undeploy(node.heartbeats).await();
+        NodeDiscovery members = meet(node);
+        onLoop(() -> {
+            Objects.requireNonNull(watch).ended(node.id);
+            members.gone(node.id);
+            return Future.succeededFuture();
+        });
+        node.isSlow = true;
+        context.runOnContext(_ -> members.ask(node.id, "said that it is up"));
+        node.held.take().complete(node.reply(1));
+        context.runOnContext(_ -> members.update(node.id));
+        Promise<String> next = node.held.take(); // It is sent when the first reply has been dealt with.
+        node.isSlow = false;
+        next.complete(node.reply(1));
+        onLoop(() -> {
+            Objects.requireNonNull(watch).forget(node.id); // As after ten minutes.
+            return Future.succeededFuture();
+        });
+        assertFalse(isWorking(members, node));
+
+        onLoop(() -> members.ask(node.id, "said that it is up"));
+        assertEquals(node.id, joined.take());
+        assertTrue(isWorking(members, node));
+    }
+
     private NodeDiscovery meet(Node... nodes) throws InterruptedException {
         QuicEndpoint own = endpoint(Role.COORDINATOR);
         NodeDiscovery members = onLoop(() -> Future.succeededFuture(new NodeDiscovery(
@@ -171,7 +221,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
                 bus,
                 new NodeCommandClient(bus, own.nodeId()),
                 profile,
-                new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this),
+                watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this),
                 this,
                 Duration.ofMillis(50))));
         for (Node node : nodes) {
