@@ -101,6 +101,7 @@ final class ScriptedCoordinator implements AutoCloseable {
                 "", 1, "llama", "F16", 1, 2048, 512, "template", List.of("completion", "embedding", "rerank"));
         FixedClusterState.answer(
                 bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
+        bus.answerLocally(BusAddresses.WORK, _ -> Future.succeededFuture(StatusMessage.Work.NONE));
         bus.answerLocally(BusAddresses.START_GENERATION, this::generate);
         bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new JobMessage.InJournal(null)));
         bus.answerLocally(BusAddresses.TOKENIZE, wish -> {
@@ -174,6 +175,20 @@ final class ScriptedCoordinator implements AutoCloseable {
                 BusAddresses.generation(start.id()),
                 new JobMessage.GenerationEvent.Ended(
                         List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
+    }
+
+    /** So many requests wait for their turn. */
+    int queued() {
+        return crowd.sendAsync(
+                        HttpRequest.newBuilder(URI.create(url + "/metrics")).build(),
+                        HttpResponse.BodyHandlers.ofString())
+                .join()
+                .body()
+                .lines()
+                .filter(line -> line.startsWith("shoal_requests_waiting "))
+                .mapToInt(line -> (int) Double.parseDouble(line.split(" ")[1]))
+                .findFirst()
+                .orElseThrow();
     }
 
     CommandBus bus() {

@@ -1,9 +1,11 @@
 package shoal.verticles.api.embeddings;
 
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.models.ModelFacts;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.bus.JobMessage;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -16,15 +18,27 @@ record EmbeddingCall(String field, JobMessage.Embed request, Function<JobMessage
     /** A value of a vector is held as a float, and then as about a dozen digits. */
     private static final int BYTES_PER_VALUE = 2;
 
-    /** Counts what the inputs grow to: a vector for each, or the query beside each, as far as the model reads it. */
+    private static final String VECTORS = "its vectors";
+    private static final String QUERIES = "a query for each of its documents";
+
+    /** Reserves what {@link #countIn} will count, by a body that has not been checked. */
+    static void reserveIn(RequestFootprint footprint, ObjectNode body, boolean reranks, ModelFacts model) {
+        JsonNode list = body.path(reranks ? "documents" : "input");
+        long inputs = list.isArray() && !list.path(0).isNumber() ? list.size() : 1;
+        String query = reranks ? body.path("query").asString("") : null;
+        footprint.reserve(inputs * bytesPerInput(query, model), reranks ? QUERIES : VECTORS);
+    }
+
     void countIn(RequestFootprint footprint, ModelFacts model) {
-        long inputs = request.inputs().size();
-        if (request.query() instanceof String query) {
-            footprint.add(
-                    inputs * Math.min(RequestFootprint.bytesOf(query), model.contextLength()),
-                    "a query for each of its documents");
-        } else {
-            footprint.add(inputs * model.hidden() * BYTES_PER_VALUE, "its vectors");
-        }
+        footprint.add(
+                request.inputs().size() * bytesPerInput(request.query(), model),
+                request.query() == null ? VECTORS : QUERIES);
+    }
+
+    /** An input grows by its vector, or by the query beside it, as far as the model reads it. */
+    private static long bytesPerInput(@Nullable String query, ModelFacts model) {
+        return query == null
+                ? (long) model.hidden() * BYTES_PER_VALUE
+                : Math.min(RequestFootprint.bytesOf(query), model.contextLength());
     }
 }

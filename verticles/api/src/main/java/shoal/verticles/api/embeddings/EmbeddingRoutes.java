@@ -50,23 +50,33 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
     }
 
     private Handler<RoutingContext> route(Need need, BiFunction<ObjectNode, String, EmbeddingCall> reader) {
-        return models.owning((request, body, model) -> {
-            if (!need.isMetBy(model)) {
-                return models.clusterView()
-                        .whole(!models.demand().isOn())
-                        .compose(swarm -> Future.failedFuture(unfit(model, need, swarm.models())));
+        return models.owning(new ModelRouter.Route() {
+            @Override
+            public void reserve(RequestFootprint footprint, ObjectNode body, ModelCard model) {
+                if (need.isMetBy(model)) {
+                    EmbeddingCall.reserveIn(footprint, body, need == Need.RERANK, model.facts());
+                }
             }
-            Future<ObjectNode> answer = bodies.checked(request, body)
-                    .compose(warnings -> bodies.onWorker(request, () -> {
-                                EmbeddingCall call = reader.apply(body, model.name());
-                                call.countIn(RequestFootprint.of(request), model.facts());
-                                return call;
-                            })
-                            .compose(call -> traced(request, need, model, call)
-                                    .compose(result -> bodies.onWorker(
-                                            request, () -> call.answer().apply(result))))
-                            .map(warnings::addTo));
-            return JsonResponses.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
+
+            @Override
+            public Future<?> answer(RoutingContext request, ObjectNode body, ModelCard model) {
+                if (!need.isMetBy(model)) {
+                    return models.clusterView()
+                            .whole(!models.demand().isOn())
+                            .compose(swarm -> Future.failedFuture(unfit(model, need, swarm.models())));
+                }
+                Future<ObjectNode> answer = bodies.checked(request, body)
+                        .compose(warnings -> bodies.onWorker(request, () -> {
+                                    EmbeddingCall call = reader.apply(body, model.name());
+                                    call.countIn(RequestFootprint.of(request), model.facts());
+                                    return call;
+                                })
+                                .compose(call -> traced(request, need, model, call)
+                                        .compose(result -> bodies.onWorker(
+                                                request, () -> call.answer().apply(result))))
+                                .map(warnings::addTo));
+                return JsonResponses.writeLater(request, answer).onSuccess(_ -> metrics.answered(200));
+            }
         });
     }
 

@@ -17,6 +17,9 @@ public final class HttpResourceBudget {
     /** One user leaves the rest to the others. */
     private static final double USERS_SHARE = 0.75;
 
+    /** New requests leave this part of a share free. The queue behind a request would else take the room for its documents. */
+    private static final double KEPT_FOR_GROWTH = 0.25;
+
     private static final String BODY = "its body";
 
     private final long capacityBytes;
@@ -79,7 +82,7 @@ public final class HttpResourceBudget {
         // A body that is too large gets its own refusal.
         if (request.request().getHeader("Content-Length") instanceof String length
                 && Long.parseLong(length) <= JsonBodyParser.MAX_WITH_IMAGES) {
-            footprint.add(Long.parseLong(length), BODY);
+            footprint.admit(Long.parseLong(length), BODY);
         }
         request.next();
     }
@@ -87,25 +90,38 @@ public final class HttpResourceBudget {
     /** Runs after the body is read, since a chunked one has not told its length before. */
     public static void settle(RoutingContext request) {
         if (!request.request().headers().contains("Content-Length")) {
-            RequestFootprint.of(request).add(Math.max(0, request.body().length()), BODY);
+            RequestFootprint.of(request).admit(Math.max(0, request.body().length()), BODY);
         }
         request.next();
     }
 
-    /** Lets one request grow from so many bytes to so many. */
-    synchronized void charge(String user, long before, long after, String cause) {
-        long share = (long) (USERS_SHARE * capacityBytes);
+    /** The most that one user, and so one request, may hold. */
+    long shareBytes() {
+        return (long) (USERS_SHARE * capacityBytes);
+    }
+
+    /** Lets one request grow from so many bytes to so many. @param isNew whether it has yet to join a queue */
+    synchronized void charge(String user, long before, long after, boolean isNew, String cause) {
+        long share = shareBytes();
         if (after > share) {
             throw ApiException.tooLarge("with " + cause + " the request comes to " + mebibytes(after)
                     + " MiB, and this machine has room for " + (share >> 20) + ". Split it into several");
         }
         long more = after - before;
-        if (heldBytes + more > capacityBytes || byUser.getOrDefault(user, 0L) + more > share) {
+        long kept = isNew ? (long) (KEPT_FOR_GROWTH * share) : 0;
+        if (more > 0
+                && !(fits(heldBytes - before, after, capacityBytes, kept)
+                        && fits(byUser.getOrDefault(user, 0L) - before, after, share, kept))) {
             throw ApiException.busy("the queue is full: open requests hold " + (heldBytes >> 20)
                     + " MiB of this machine's memory, and this one needs " + mebibytes(more) + " MiB more for " + cause
                     + ". Ask again later, with fewer at a time");
         }
         release(user, -more);
+    }
+
+    /** A request that is alone need keep no room for others. */
+    private static boolean fits(long others, long own, long limit, long kept) {
+        return others + own <= (others == 0 ? limit : limit - kept);
     }
 
     synchronized void release(String user, long bytes) {

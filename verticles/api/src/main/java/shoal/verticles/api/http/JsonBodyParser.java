@@ -144,7 +144,7 @@ public final class JsonBodyParser {
                 throw tooLarge();
             }
             footprint.setText(bytes.length - shape.imageBytes);
-            footprint.add(Math.max(0, shape.treeBytes - bytes.length), "its many small values");
+            footprint.admit(Math.max(0, shape.treeBytes - bytes.length), "its many small values");
             if (JSON.readTree(bytes) instanceof ObjectNode object) {
                 return object;
             }

@@ -19,6 +19,9 @@ public final class RequestFootprint {
     private long bytes;
     private long textBytes;
 
+    /** The part of the bytes that is counted ahead, and not made yet. */
+    private long reservedBytes;
+
     /** The request itself, and each piece of work that may outlast it. */
     private int holders = 1;
 
@@ -37,16 +40,47 @@ public final class RequestFootprint {
     }
 
     /**
-     * Counts more bytes.
+     * Counts more bytes of a request that has been admitted. It uses up what was {@linkplain #reserve reserved} first.
      *
      * @param cause what needs them, such as "its documents"
      * @throws ApiException 429 if other requests leave no room, 413 if there could never be any
      */
     public synchronized void add(long more, String cause) {
+        long covered = Math.min(more, reservedBytes);
+        charge(more - covered, false, cause);
+        reservedBytes -= covered;
+    }
+
+    /** As {@link #add}, for a request that arrives. It is refused sooner, so that admitted ones have room to grow. */
+    synchronized void admit(long more, String cause) {
+        charge(more, true, cause);
+    }
+
+    /**
+     * Counts at arrival what the request will add at its turn, when its status may have been sent. What could never fit is left to
+     * the request's reader, which may name a field that is wrong.
+     */
+    public synchronized void reserve(long more, String cause) {
+        if (more > 0 && bytes + more <= budget.shareBytes()) {
+            admit(more, cause);
+            reservedBytes += more;
+        }
+    }
+
+    /** Gives all bytes back, since another footprint counts them from now on. */
+    public synchronized void clear() {
+        if (holders > 0) {
+            budget.release(user, counted(bytes));
+            bytes = 0;
+            reservedBytes = 0;
+        }
+    }
+
+    private void charge(long more, boolean isNew, String cause) {
         if (holders == 0) {
             throw ApiException.refused("the client has left");
         }
-        budget.charge(user, counted(bytes), counted(bytes + more), cause);
+        budget.charge(user, counted(bytes), counted(bytes + more), isNew, cause);
         bytes += more;
     }
 

@@ -17,6 +17,7 @@ import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.api.requests.InFlightRequests;
 import shoal.verticles.bus.BusAddresses;
@@ -48,6 +49,12 @@ public final class ModelRouter {
     @FunctionalInterface
     public interface Route {
         Future<?> answer(RoutingContext request, ObjectNode body, ModelCard model);
+
+        /** Reserves what the body will grow to, before the request is queued. The body has not been checked. */
+        default void reserve(RequestFootprint footprint, ObjectNode body, ModelCard model) {
+            footprint.reserve(
+                    footprint.textBytes() * (body.path("n").asInt(1) - 1L), "a prompt for each of its choices");
+        }
     }
 
     public ModelRouter(
@@ -167,19 +174,29 @@ public final class ModelRouter {
 
     /** As {@link #owning}, without an HTTP request. @param route starts the jobs, unless the whole request is handed on */
     public Future<Boolean> answer(DetachedClient request, ObjectNode body, Function<ModelCard, Future<?>> route) {
-        return dispatch(request, body, route, _ -> false, true);
+        return dispatch(request, body, _ -> {}, route, _ -> false, true);
     }
 
     private Future<Boolean> answer(
             RoutingContext request, ObjectNode body, Route route, Predicate<String> meansDefault, boolean isJob) {
         return dispatch(
-                clusterView.requester(request), body, model -> route.answer(request, body, model), meansDefault, isJob);
+                clusterView.requester(request),
+                body,
+                model -> {
+                    if (isJob) {
+                        route.reserve(RequestFootprint.of(request), body, model);
+                    }
+                },
+                model -> route.answer(request, body, model),
+                meansDefault,
+                isJob);
     }
 
     /** The model stays loaded until the response is over. Another machine sees to that for what it hands on. */
     private Future<Boolean> dispatch(
             WaitingClient request,
             ObjectNode body,
+            Consumer<ModelCard> reserve,
             Function<ModelCard, Future<?>> route,
             Predicate<String> meansDefault,
             boolean isJob) {
@@ -189,6 +206,10 @@ public final class ModelRouter {
         }
         return clusterView
                 .find(request.isForwarded(), body.path("model").asString(""), meansDefault)
+                .map(model -> {
+                    reserve.accept(model);
+                    return model;
+                })
                 .compose(model -> Future.future(done -> {
                     if (isJob && !request.isOver()) {
                         list(request, model, done::tryFail);

@@ -68,7 +68,7 @@ final class HttpResourceBudgetTest {
     void bodiesAndConnectionsAreBoundedUntilAClientLeaves(boolean isChunked) throws Exception {
         var first = post(200, "indexer", 70_000, isChunked);
         post(429, "indexer", 10_000, isChunked);
-        post(200, "ann", 30_000, isChunked);
+        post(200, "ann", 10_000, isChunked);
         post(429, "ben", 10_000, isChunked);
         post(200, "ben", 100, isChunked);
         assertTrue(new String(post(429, "ben", 0, false).body().readAllBytes(), StandardCharsets.UTF_8)
