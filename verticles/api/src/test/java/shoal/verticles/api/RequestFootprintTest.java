@@ -11,6 +11,7 @@ import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.api.ScriptedCoordinator.Held;
 import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.bus.BusAddresses;
@@ -37,6 +39,9 @@ import shoal.verticles.bus.BusAddresses;
 final class RequestFootprintTest {
     /** The file's text has just under a MiB, and one user has room for 12. */
     private static final int CAPACITY = 16 << 20;
+
+    /** So many of one user's jobs are under way at a time. */
+    private static final int WINDOW = 128;
 
     private static final String CHAT = "/v1/chat/completions";
     private static final String KEPT = "/v1/shoal/streams/kept-";
@@ -169,7 +174,7 @@ final class RequestFootprintTest {
                     429,
                     "a query for each",
                     "/v1/rerank",
-                    "{'query':'" + "a".repeat(500) + "','documents':" + times(2000, "'a'") + "}");
+                    "{'query':'" + "a".repeat(500) + "','documents':" + times(300, "'a'") + "}");
         });
     }
 
@@ -188,6 +193,80 @@ final class RequestFootprintTest {
         }
     }
 
+    static Stream<Arguments> ordinary() {
+        String text = "a".repeat(20_000);
+        String plain = Base64.getEncoder().encodeToString(text.getBytes(StandardCharsets.UTF_8));
+        return Stream.of(
+                arguments("/v1/embeddings", "{'input':" + times(64, "'" + "a".repeat(500) + "'") + "}"),
+                arguments(
+                        "/v1/rerank",
+                        "{'query':'" + "a".repeat(500) + "','documents':" + times(200, "'" + "a".repeat(100) + "'")
+                                + "}"),
+                arguments("/v1/completions", "{'n':3,'prompt':'" + text.repeat(4) + "'}"),
+                arguments(
+                        CHAT,
+                        "{'messages':[{'role':'user','content':[{'type':'file','file':{'file_data':'" + plain
+                                + "'}}]}]}"));
+    }
+
+    /** As while a model loads, no request of the crowd has begun when the queue is full. */
+    @ParameterizedTest(name = "{0}")
+    @MethodSource("ordinary")
+    void aFullQueueServesAllThatItHasAdmitted(String route, String body) throws InterruptedException {
+        BlockingQueue<Held> jobs = server.hold();
+        var admitted = new ArrayList<CompletableFuture<HttpResponse<String>>>();
+        var running = new ArrayList<Held>();
+        while (running.size() < WINDOW) {
+            admitted.add(send("/v1/completions", "{'prompt':'a'}"));
+            running.add(jobs.take());
+        }
+        do {
+            admitted.add(send(route, body));
+            while (!admitted.getLast().isDone() && server.queued() < admitted.size() - WINDOW) {}
+        } while (!admitted.getLast().isDone());
+        HttpResponse<String> refused = admitted.removeLast().join();
+
+        server.resume();
+        running.forEach(job -> job.compute().run());
+        CompletableFuture.allOf(admitted.toArray(CompletableFuture<?>[]::new)).join();
+        assertEquals(429, refused.statusCode(), refused::body);
+        assertTrue(admitted.size() > WINDOW + 20);
+        for (var reply : admitted) {
+            assertTrue(
+                    reply.join().statusCode() == 200 && !reply.join().body().contains("\"error\":{"),
+                    reply.join()::body);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"/v1/completions", KEPT})
+    void anAnswerThatOutlivesItsClientStillCounts(String route) throws Exception {
+        String body = "{'stream':true,'stream_options':{'resumable':true},'prompt':'" + "a".repeat(7_000_000) + "'}";
+        BlockingQueue<Held> jobs = server.hold();
+        Held job;
+        try (Socket socket = post(route.equals(KEPT) ? KEPT + "f".repeat(32) : route, body)) {
+            job = jobs.take();
+            socket.getInputStream().read();
+            socket.shutdownOutput();
+            socket.getInputStream().readAllBytes(); // The server closes its side when it has seen the client leave.
+        }
+        server.resume();
+        String second = "{'prompt':'" + "a".repeat(6_000_000) + "'}";
+        int whileItRuns = send("/v1/completions", second).join().statusCode();
+        job.compute().run();
+        assertEquals(429, whileItRuns);
+        assertEquals(200, send("/v1/completions", second).join().statusCode());
+    }
+
+    private static Socket post(String route, String body) throws IOException {
+        var socket = new Socket("127.0.0.1", URI.create(server.url()).getPort());
+        socket.getOutputStream()
+                .write(("POST " + route + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+                                + "Content-Length: " + body.length() + "\r\n\r\n" + json(body))
+                        .getBytes(StandardCharsets.UTF_8));
+        return socket;
+    }
+
     @Test
     void aRequestCountsWhileTheCoordinatorHoldsItThoughItsClientHasLeft() throws Exception {
         String body = "{'input':" + times(2000, "'a'") + "}";
@@ -195,11 +274,7 @@ final class RequestFootprintTest {
         server.bus().listen(BusAddresses.CANCEL_GENERATION, cancelled::complete);
         BlockingQueue<Held> jobs = server.hold();
         Held job;
-        try (var socket = new Socket("127.0.0.1", URI.create(server.url()).getPort())) {
-            socket.getOutputStream()
-                    .write(("POST /v1/embeddings HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-                                    + "Content-Length: " + body.length() + "\r\n\r\n" + json(body))
-                            .getBytes(StandardCharsets.UTF_8));
+        try (var _ = post("/v1/embeddings", body)) {
             job = jobs.take();
         }
         server.resume();

@@ -49,6 +49,7 @@ final class GenerationExchange {
 
     private final StreamEventLog log;
     private final Promise<Void> started = Promise.promise();
+    private final Promise<Void> done = Promise.promise();
     private final List<JobFailoverDriver> generations = new ArrayList<>();
     private final List<CompletionChoice> choices = new ArrayList<>();
     private final SignedReceiptWriter receipts;
@@ -150,6 +151,9 @@ final class GenerationExchange {
         answer = begun;
         if (form.journal() != null) {
             shared.streams().keep(id, clients.apply(0).user(), log, this::cancel);
+            if (requester != null) {
+                requester.footprint().holdDuring(done.future()); // The answer may outlive its client.
+            }
         }
         if (streamed && request != null) {
             log.hear(request.response(), -1);
@@ -305,6 +309,7 @@ final class GenerationExchange {
     private void end() {
         if (!over) {
             over = true;
+            done.complete();
             shared.metrics().over();
             if (keepAlive != null) {
                 keepAlive.stop();

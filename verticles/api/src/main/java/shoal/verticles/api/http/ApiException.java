@@ -14,6 +14,8 @@ public final class ApiException extends RuntimeException {
     /** The code of {@link #cancelled}. */
     public static final String CANCELLED = "request_cancelled";
 
+    public static final String BUSY = "rate_limit_exceeded";
+
     static final String OVER_QUOTA = "insufficient_quota";
 
     private final int status;
@@ -69,7 +71,7 @@ public final class ApiException extends RuntimeException {
 
     /** 429: there is no room for it now. */
     public static ApiException busy(String message) {
-        return of(429, "rate_limit_exceeded", message);
+        return of(429, BUSY, message);
     }
 
     /** 503: later it may work. */

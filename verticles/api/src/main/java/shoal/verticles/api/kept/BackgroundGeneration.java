@@ -3,6 +3,7 @@ package shoal.verticles.api.kept;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -154,10 +155,12 @@ final class BackgroundGeneration {
 
         void start() {
             onEnd(failure -> endSpan(failure.orElse(null) instanceof ApiException refusal ? refusal.status() : 200));
-            shared.bodies
-                    .read(
-                            footprint(),
-                            Buffer.buffer(Frame.copy(transcript.question().body())))
+            ByteBuffer question = transcript.question().body();
+            Future.succeededFuture()
+                    .compose(_ -> {
+                        footprint().add(question.remaining(), "its body");
+                        return shared.bodies.read(footprint(), Buffer.buffer(Frame.copy(question)));
+                    })
                     .compose(body -> {
                         int most = body.at(MOST_REPEATS).asInt(0);
                         if (most > 0) {
@@ -282,7 +285,9 @@ final class BackgroundGeneration {
                 replica.accept(new AnswerReplicaInput.Wrote(growth(Progress.NONE, rest)));
                 finish(last);
             } else if (isTakeover
-                    && (codeOf(last).isEmpty() || SERVER_FAULTS.contains(codeOf(last)))
+                    && (codeOf(last).isEmpty()
+                            || SERVER_FAULTS.contains(codeOf(last))
+                            || codeOf(last).equals(ApiException.BUSY))
                     && ++retries <= MOST_RETRIES) {
                 retryTimer = shared.vertx.setTimer(RETRY_MILLIS, _ -> BackgroundGeneration.this.start());
             } else {

@@ -30,6 +30,7 @@ import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFields;
+import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.openai.OpenAiRoutes;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.driver.StateMachineDriver;
@@ -142,6 +143,8 @@ public final class KeptAnswerRoutes {
         bodies.read(request)
                 .compose(body -> bodies.onWorker(request, () -> question(body)))
                 .map(question -> {
+                    RequestFootprint.of(request)
+                            .clear(); // The writer counts the question, also when the client has left.
                     if (shelf.find(id, user) instanceof KeptAnswer known) {
                         return known;
                     }
