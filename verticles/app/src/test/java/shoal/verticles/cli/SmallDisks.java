@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -52,9 +53,10 @@ final class SmallDisks {
         String code = owner.invitation("--uses", String.valueOf(machines.size()));
         machines.stream().skip(1).forEach(machine -> machine.join(code, limit).awaitStart());
         on.addAll(machines);
-        pull(owner);
         for (int step = 0; step < steps; step++) {
-            act(random.nextInt(12), random.nextInt(1 << 20));
+            int what = random.nextInt(12);
+            // The first steps fill the disks, and the first half has no deaths, so that there is something to lose.
+            act(step < MOST_MODELS ? 0 : step < steps / 2 && what > 9 ? 1 : what, random.nextInt(1 << 20));
             atHand = ready();
             checkStatus();
         }
@@ -63,27 +65,40 @@ final class SmallDisks {
     private void act(int what, int which) throws Exception {
         Computer some = machines.get(which % machines.size());
         Computer living = List.copyOf(on).get(which % on.size());
-        String model = List.copyOf(originals.keySet()).get(which / 64 % originals.size());
-        if (what < 3 && originals.size() < MOST_MODELS) {
+        if (what == 0 && originals.size() < MOST_MODELS) {
             pull(living);
-        } else if (what < 5 && Files.exists(originals.get(model))) {
+        } else if (what < 3 && safeOriginal() instanceof String model) {
             diary.add("the original of " + model + " is deleted");
             Files.delete(originals.get(model));
             atHand = Set.of();
-        } else if (what == 5 && !on.contains(some)) {
+        } else if (what > 8 && !on.contains(some)) {
             diary.add(some.name + " starts");
             on.add(some.restart().awaitStart());
             awaitPresence();
-        } else if ((what == 5 || what == 6) && on.contains(some) && on.size() > 1) {
-            diary.add(some.name + (what == 6 ? " dies with its disk" : " goes off"));
+        } else if (what > 9 && on.size() > 1) {
+            boolean dies = what == 11;
+            diary.add(some.name + (dies ? " dies with its disk" : " goes off"));
             some.crash();
             on.remove(some);
-            machines.removeIf(machine -> machine == some && what == 6);
+            machines.removeIf(machine -> machine == some && dies);
             atHand = Set.of();
             awaitPresence();
         } else {
-            ask(living, model);
+            ask(living, List.copyOf(originals.keySet()).get(which / 64 % originals.size()));
         }
+    }
+
+    /** People delete an original once {@code status} says that the swarm can do without it; null if it says so of none. */
+    private @Nullable String safeOriginal() {
+        String status = witness().command("status");
+        return originals.keySet().stream()
+                .filter(model -> Files.exists(originals.get(model)) && survivesAnyMachine(status, model))
+                .findFirst()
+                .orElse(null);
+    }
+
+    private static boolean survivesAnyMachine(String status, String model) {
+        return status.lines().anyMatch(line -> line.startsWith(model + " ") && line.endsWith("any machine"));
     }
 
     private void pull(Computer machine) throws IOException {
@@ -142,7 +157,7 @@ final class SmallDisks {
         String status = witness().command("status");
         for (String model : originals.keySet()) {
             assertTrue(
-                    status.lines().noneMatch(line -> line.startsWith(model + " ") && line.endsWith("any machine"))
+                    !survivesAnyMachine(status, model)
                             || Math.max(before.get(model), livingCopies(model)) > 1,
                     () -> "one living machine at most has " + model + ":\n" + status);
         }

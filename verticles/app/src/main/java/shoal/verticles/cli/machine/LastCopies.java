@@ -70,7 +70,7 @@ public final class LastCopies {
             return "";
         }
         boolean isOne = others.size() == 1;
-        return String.join(", ", others)
+        return String.join(" and ", others)
                 + (machine.isRunning()
                         ? (isOne ? " has a copy, but is off." : " have copies, but are off.")
                         : (isOne ? " had a copy" : " had copies") + ", but Shoal does not run here to ask.");
