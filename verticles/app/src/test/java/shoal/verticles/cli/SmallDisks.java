@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -58,6 +59,17 @@ final class SmallDisks {
             // The first steps fill the disks, and the first half has no deaths, so that there is something to lose.
             act(step < MOST_MODELS ? 0 : step < steps / 2 && what > 9 ? 1 : what, random.nextInt(1 << 20));
             atHand = ready();
+            checkStatus();
+        }
+        while (on.size() > 1) { // In the end half of the machines die at a time, until each copy is the last.
+            List<Computer> living = new ArrayList<>(on);
+            Collections.shuffle(living, random);
+            for (Computer dying : living.subList(0, living.size() / 2)) {
+                diary.add(dying.name + " dies with its disk");
+                dying.crash();
+                on.remove(dying);
+            }
+            awaitPresence();
             checkStatus();
         }
     }
