@@ -104,7 +104,9 @@ function holdings({ members, copies = [] }, name) {
       : [];
   });
   const waiting = [...new Set(off)];
-  const until = waiting.length ? ` A copy is on ${waiting.join(" and ")}, which ${waiting.length > 1 ? "are" : "is"} off.` : "";
+  const until = waiting.length
+    ? ` A copy is on ${waiting.join(" and ")}, which ${waiting.length > 1 ? "are" : "is"} off.`
+    : "";
   return [
     ...(partial.length ? [`Has ${partial.join(", ")}.`] : []),
     lost.length

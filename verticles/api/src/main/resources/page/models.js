@@ -106,8 +106,9 @@ async function refresh() {
   const [listed, loads] = await Promise.all([lookUp("v1/models"), lookUp("v1/shoal/loads")]);
   const cards = listed?.data ?? [];
   const stored = (/** @type {string} */ id) => store?.models.find(({ name }) => name === id);
-  // This route asks every machine about its disk, so it is spared where nothing is new.
-  if (dialog.open || !store || !cards.every(({ id }) => stored(id))) store = await lookUp("v1/shoal/models?recent=true");
+  // This route may ask every machine about its disk, so it is spared where nothing is new.
+  if (dialog.open || !store || !cards.every(({ id }) => stored(id)))
+    store = await lookUp("v1/shoal/models?recent=true");
   // Coordinators call a set of parts by its joined name.
   const fileOf = (/** @type {string} */ id) => stored(id)?.file.replace(/-\d{5}-of-\d{5}(?=\.gguf$)/, "") ?? id;
   models = cards.map((card) => {

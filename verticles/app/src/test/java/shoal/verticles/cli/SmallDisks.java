@@ -169,8 +169,7 @@ final class SmallDisks {
         String status = witness().command("status");
         for (String model : originals.keySet()) {
             assertTrue(
-                    !survivesAnyMachine(status, model)
-                            || Math.max(before.get(model), livingCopies(model)) > 1,
+                    !survivesAnyMachine(status, model) || Math.max(before.get(model), livingCopies(model)) > 1,
                     () -> "one living machine at most has " + model + ":\n" + status);
         }
     }
