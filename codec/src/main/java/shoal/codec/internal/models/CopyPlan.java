@@ -114,11 +114,12 @@ public final class CopyPlan {
 
     /** Whether other machines have taken this one's job: each mirror of the model is on, has all of it, and guards it. */
     public boolean isRelieved(NodeId machine, ModelFiles files) {
-        List<MemberDisk> others = mirrorsOf(files.root());
-        return !others.isEmpty()
-                && others.stream()
-                        .allMatch(disk ->
-                                !disk.id().equals(machine) && disk.isOn() && !disk.isOlder() && disk.hasWhole(files));
+        List<MemberDisk> others = mirrorsOf(files.root()).stream()
+                .filter(disk -> disk.member().right() != Right.FILES) // These copy on top of the standbys.
+                .toList();
+        return !dutiesOf(machine).contains(files.root())
+                && !others.isEmpty()
+                && others.stream().allMatch(disk -> disk.isOn() && !disk.isOlder() && disk.hasWhole(files));
     }
 
     private List<MemberDisk> chooseMirrors(ModelFiles files, boolean isKept) {
@@ -245,12 +246,12 @@ public final class CopyPlan {
                 || !survey.isWhole(files, _ -> true)) {
             return List.of();
         }
-        boolean isAtHand = survey.isWhole(files, lives);
+        boolean isAtHand = survey.isWhole(files, Survey.Seen::isOn);
         return disks.values().stream()
                 .filter(disk -> {
                     Predicate<Survey.Seen> isOther = seen -> !seen.member().id().equals(disk.id());
                     return isAtHand
-                            ? disk.isOn() && !survey.isWhole(files, isOther.and(lives))
+                            ? disk.isOn() && mayHavePart(disk, files) && !survey.isWhole(files, isOther.and(lives))
                             : !survey.isWhole(files, isOther)
                                     || !disk.isOn()
                                             && files.all().stream()
@@ -260,6 +261,15 @@ public final class CopyPlan {
                 .toList();
     }
 
+    private static boolean mayHavePart(MemberDisk disk, ModelFiles files) {
+        return files.all().stream()
+                .anyMatch(file -> disk.report()
+                        .of(file.piecesRoot())
+                        .map(held -> !held.pieces().isEmpty())
+                        .orElseGet(() -> isSource(disk, files)));
+    }
+
+    /** A copy that may be about to go saves no other machine. */
     private static boolean counts(MemberDisk disk, ModelFiles files) {
         return disk.isOn() && files.all().stream().noneMatch(file -> disk.isDeleting(file.piecesRoot()));
     }

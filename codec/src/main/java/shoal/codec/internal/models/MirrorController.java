@@ -26,7 +26,10 @@ public final class MirrorController implements Machine<MirrorController.Input, M
     private static final long GATHER_NANOS = Duration.ofMillis(100).toNanos();
 
     /** A mirror is replaced at most so long after {@link CopyPlan#REPLACE_AFTER}. */
-    public static final Duration REST = Duration.ofMinutes(10);
+    private static final Duration REST = Duration.ofMinutes(10);
+
+    /** A new keeper cannot remind a mirror that it has never heard of, so each mirror also asks by itself. */
+    private static final Duration MIRRORS_REST = Duration.ofHours(1);
 
     private static final Backoff RETRIES = Backoff.of(Duration.ofSeconds(1), REST);
 
@@ -111,8 +114,8 @@ public final class MirrorController implements Machine<MirrorController.Input, M
                 boolean isSettled = plan == null ? mirrored.isEmpty() : follow(plan, part == Part.KEEPER, nowNanos);
                 if (!isSettled || part == Part.CONTROLLER) {
                     dueNanos = Math.min(dueNanos, nowNanos + RETRIES.nanos(attempts++));
-                } else if (part == Part.KEEPER) {
-                    dueNanos = Math.min(dueNanos, nowNanos + REST.toNanos());
+                } else if (part == Part.KEEPER || !mirrored.isEmpty()) {
+                    dueNanos = Math.min(dueNanos, nowNanos + (part == Part.KEEPER ? REST : MIRRORS_REST).toNanos());
                 }
             }
             case Input.Dropped(Hash256 weights, boolean isGone) -> {

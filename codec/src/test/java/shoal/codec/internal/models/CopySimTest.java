@@ -16,7 +16,10 @@ class CopySimTest {
 
     @ParameterizedTest
     @Tag("copy-seeds")
-    @SeedSource(quick = 20, value = 1000)
+    @SeedSource(
+            quick = 20,
+            value = 1000,
+            failed = {5665413420572526910L, -6127366493440684190L, -308771745906645890L})
     void noModelIsLostAndEachHasItsMirrors(long seed) {
         new CopyWorld(seed, CopyWorld.Bug.NONE).run();
     }

@@ -280,11 +280,11 @@ final class SimCopyMachine {
     /** Piece by piece, so that faults meet it on its way. */
     private void copy(Hash256 root) {
         Bitfield missing = Bitfield.all(Disks.PIECES).minus(pieces(root));
-        if (!duties.contains(root) || missing.isEmpty() || bytes(root, missing) > room()) {
+        if (!duties.contains(root) || missing.isEmpty()) {
             copying.remove(root);
             spread();
         } else {
-            boolean hasCome = fetch(root, missing.nextSet(0));
+            boolean hasCome = bytes(root, missing) <= room() && fetch(root, missing.nextSet(0));
             after(hasCome ? Duration.ofSeconds(20) : RETRY, () -> copy(root));
         }
     }

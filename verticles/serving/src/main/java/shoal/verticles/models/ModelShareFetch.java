@@ -134,13 +134,13 @@ final class ModelShareFetch {
             }
         }
         for (Frame.FileEntry file : files.all()) {
-            // The room may have shrunk since the plan, and only a model that stays loaded may evict other files.
-            if (!ended
-                    && isMirror.getAsBoolean()
-                    && !host.disk().hasWhole(file.piecesRoot())
-                    && (isKept
-                            || file.size() - host.store().ownBytes(file.piecesRoot())
-                                    <= host.disk().room())) {
+            if (!ended && isMirror.getAsBoolean() && !host.disk().hasWhole(file.piecesRoot())) {
+                // The room may have shrunk since the plan, and only a model that stays loaded may evict other files.
+                if (!isKept
+                        && file.size() - host.store().ownBytes(file.piecesRoot())
+                                > host.disk().room()) {
+                    throw new IOException("the disk has no room for a copy");
+                }
                 copy(file, isMirror);
             }
         }
