@@ -183,20 +183,26 @@ public final class MirrorController implements Machine<MirrorController.Input, M
         }
     }
 
-    /** A mirror that has not told of its disk is called too, since its reply may show that it cannot do the job. */
+    /** A mirror counts as behind until its copy is whole, since its reply may show that it cannot do the job, or has given it up. */
+    private static boolean isBehind(MemberDisk disk, Set<Hash256> due, CopyPlan plan) {
+        if (!disk.isOn()) {
+            return disk.state() == MemberDisk.State.UNHEARD && !due.isEmpty();
+        }
+        return disk.intent() instanceof DiskIntent intent
+                && (!intent.mirrored().containsAll(due)
+                        || intent.mirrored().stream()
+                                .flatMap(weights -> plan.model(weights).stream())
+                                .anyMatch(files -> due.contains(files.root())
+                                        ? !disk.hasWhole(files)
+                                        : plan.isRelieved(disk.id(), files)));
+    }
+
     private void remind(CopyPlan plan, long nowNanos) {
         var now = new HashMap<NodeId, Set<Hash256>>();
         var late = new ArrayList<NodeId>();
         for (MemberDisk disk : plan.disks()) {
             Set<Hash256> due = plan.dutiesOf(disk.id());
-            boolean follows = disk.isOn()
-                    ? !(disk.intent() instanceof DiskIntent intent)
-                            || intent.mirrored().containsAll(due)
-                                    && intent.mirrored().stream()
-                                            .flatMap(weights -> plan.model(weights).stream())
-                                            .noneMatch(files -> plan.isRelieved(disk.id(), files))
-                    : due.isEmpty() || disk.state() == MemberDisk.State.OFF;
-            if (!follows && !disk.id().equals(self)) {
+            if (!disk.id().equals(self) && isBehind(disk, due, plan)) {
                 now.put(disk.id(), due);
                 late.add(disk.id());
             }
