@@ -50,6 +50,8 @@ public final class CopyPlan {
 
     private final Map<NodeId, Set<Hash256>> duties = new HashMap<>();
 
+    private final Set<NodeId> lostSources = new HashSet<>();
+
     /** What is left of each machine's room after the copies that are planned so far. */
     private final Map<NodeId, Long> room = new HashMap<>();
 
@@ -107,6 +109,11 @@ public final class CopyPlan {
         return Set.copyOf(duties.getOrDefault(machine, Set.of()));
     }
 
+    /** Whether a model has a further mirror because this machine, which pulled it, was last heard to lack it. */
+    public boolean isLostSource(NodeId machine) {
+        return lostSources.contains(machine);
+    }
+
     /** The model with these weights, if the plan has it. */
     public Optional<ModelFiles> model(Hash256 weights) {
         return Optional.ofNullable(models.get(weights));
@@ -130,6 +137,9 @@ public final class CopyPlan {
                                 seen -> !isGone(Objects.requireNonNull(
                                         disks.get(seen.member().id()))))) {
             return List.of(); // There is nothing to copy, and the room is better left to other models.
+        }
+        if (isOrphan) {
+            lostSources.addAll(files.keepers());
         }
         var chosen = new ArrayList<MemberDisk>();
         List<Member> inOrder = candidates.inOrder();

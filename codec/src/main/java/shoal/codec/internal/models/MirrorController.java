@@ -185,6 +185,10 @@ public final class MirrorController implements Machine<MirrorController.Input, M
 
     /** A mirror counts as behind until its copy is whole, since its reply may show that it cannot do the job, or has given it up. */
     private static boolean isBehind(MemberDisk disk, Set<Hash256> due, CopyPlan plan) {
+        if (plan.isLostSource(
+                disk.id())) { // It may have the file again, and its report of that may have been overtaken.
+            return disk.state() != MemberDisk.State.OFF;
+        }
         if (!disk.isOn()) {
             return disk.state() == MemberDisk.State.UNHEARD && !due.isEmpty();
         }
