@@ -54,6 +54,7 @@ final class LocalModelFiles {
     private final ModelListRecord book;
     private final DownloadOwnership cache;
     private final PersistentJsonList<Claim> claims;
+    private final PersistentJsonList<Pulled> pulled;
     private final Path claimsFile;
     private final Path links;
     private final Path downloads;
@@ -85,6 +86,9 @@ final class LocalModelFiles {
         }
     }
 
+    /** Where a name's file was last pulled from. Its claim and its link go as soon as that file changes. */
+    record Pulled(String name, String path) {}
+
     LocalModelFiles(ModelFileStore store, CommandBus bus, ModelListRecord book, Map<String, String> variables)
             throws IOException {
         this.store = store;
@@ -93,12 +97,21 @@ final class LocalModelFiles {
         this.variables = variables;
         claimsFile = book.folder().resolve("files.json").toAbsolutePath();
         claims = new PersistentJsonList<>(claimsFile, Claim[].class);
+        pulled = new PersistentJsonList<>(book.folder().resolve("pulled.json"), Pulled[].class);
         links = Files.createDirectories(book.pulledLinks());
         downloads = Files.createDirectories(book.folder().resolve("downloads")).toRealPath();
         cache = new DownloadOwnership(variables, downloads);
         for (Claim claim : claims.all()) {
             register(claim); // An earlier version has not, or the note was cleared away.
         }
+    }
+
+    /** Notes the user's path of a pull, and returns whether the last one under this name had the same. */
+    boolean notePull(String name, String path) {
+        var now = new Pulled(name, path);
+        boolean isSame = pulled.all().contains(now);
+        pulled.replace(earlier -> earlier.name.equals(name), now);
+        return isSame;
     }
 
     /** The folder for what is downloaded past the hub's cache. */

@@ -74,6 +74,10 @@ final class PullTask {
 
     /** Whether the name's earlier file lay where the new one does. Its user has then replaced it, and wants the same of the copies. */
     private boolean isSavedOver() throws IOException {
+        if (PullTarget.meansFile(name.typed()) && host.disk().notePull(name.shown(), name.typed())) {
+            return true;
+        }
+        // Neither up nor an earlier version has left such a note.
         ModelListRecord book = host.book().models();
         Path link = book.pulledLinks().resolve(file);
         for (ModelEntry old : book.list().find(name.shown()).stream().toList()) {
