@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Optional;
@@ -44,10 +45,10 @@ public record PidFile(
     /** The process that has a store open; empty if none has, or its note is damaged. */
     public static Optional<PidFile> read(Path store) throws IOException {
         Path file = store.resolve(NAME);
-        if (!Files.isRegularFile(file) || Files.size(file) > MAX_BYTES) {
-            return Optional.empty();
-        }
         try {
+            if (!Files.isRegularFile(file) || Files.size(file) > MAX_BYTES) {
+                return Optional.empty();
+            }
             JsonNode json = JsonMapper.shared().readTree(Files.readString(file));
             var note = new PidFile(
                     json.path("pid").asLong(0),
@@ -60,6 +61,8 @@ public record PidFile(
             boolean runs = ProcessHandle.of(note.pid()).isPresent()
                     && !OfflineStoreListing.open(store, store).openIn().isEmpty();
             return runs ? Optional.of(note) : Optional.empty();
+        } catch (NoSuchFileException hasJustEnded) {
+            return Optional.empty();
         } catch (JacksonException | MalformedException | IllegalArgumentException damaged) {
             return Optional.empty();
         }
