@@ -2,6 +2,7 @@ package shoal.verticles.driver;
 
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import shoal.codec.base.Machine;
@@ -58,8 +59,11 @@ public final class StateMachineDriver<I, O> {
     public void feed(I input) {
         if (Vertx.currentContext() == context) {
             take(input);
-        } else {
+            return;
+        }
+        try {
             context.runOnContext(_ -> take(input));
+        } catch (RejectedExecutionException closed) { // A worker may outlive its Vert.x, which has stopped this driver.
         }
     }
 

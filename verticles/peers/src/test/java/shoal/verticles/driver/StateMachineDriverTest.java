@@ -122,6 +122,16 @@ class StateMachineDriverTest {
         assertEquals(List.of("first."), carriedOut);
     }
 
+    @Test
+    void aWorkerThatOutlivesVertxFeedsNothing() throws Exception {
+        var carriedOut = new ArrayList<String>();
+        var made = new CompletableFuture<StateMachineDriver<String, String>>();
+        onContext(() -> made.complete(new StateMachineDriver<>(vertx, new Echo(), TICK, carriedOut::add)));
+        close();
+        made.get().feed("late");
+        assertEquals(List.of(), carriedOut);
+    }
+
     private void onContext(Runnable task) throws Exception {
         var done = new CompletableFuture<Void>();
         context.runOnContext(_ -> {
