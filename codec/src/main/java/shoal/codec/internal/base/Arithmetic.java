@@ -3,6 +3,7 @@ package shoal.codec.internal.base;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
@@ -18,10 +19,9 @@ import shoal.codec.base.NodeId;
  * @param device the name of a device's kernels, which has a colon; empty on a CPU
  * @param dependsOnBatch whether the same request may give other bits the next time
  * @param cache the type of the KV cache, as {@code compute.cache} names it
- * @param shortRope whether a short context has selected LongRoPE's short factors
  */
 public record Arithmetic(
-        String order, String device, boolean dependsOnBatch, String cache, Corrected corrected, boolean shortRope) {
+        String order, String device, boolean dependsOnBatch, String cache, Corrected corrected, Rope rope) {
     public static final String BY_BATCH = "by batch: ";
 
     /** The order of kept pages that no machine would repeat to the bit. */
@@ -38,8 +38,31 @@ public record Arithmetic(
     /** The types that Shoal 0.6 does not name in the text. */
     private static final List<String> LATER_CACHES = List.of("q8_0", "f32", F16, MIXED);
 
+    private static final Pattern DEVICE_SHARE = Pattern.compile(", (whole|split \\p{XDigit}+)$");
+
     private static final String CUT = "cut ";
-    private static final String SHORT_ROPE = ", short RoPE";
+
+    /**
+     * The factors that the context's length has selected for a model with LongRoPE. Both have a mark, because a file of Shoal 0.6 has none
+     * and may have been computed with either.
+     */
+    public enum Rope {
+        /** The model has one set of factors, or an older node has not told which it took. */
+        UNNAMED(""),
+        SHORT(", short RoPE"),
+        LONG(", long RoPE");
+
+        private final String mark;
+
+        Rope(String mark) {
+            this.mark = mark;
+        }
+
+        /** @param shortContext the longest context that has the short factors; 0 for a model without LongRoPE */
+        public static Rope of(int context, int shortContext) {
+            return shortContext == 0 ? UNNAMED : context <= shortContext ? SHORT : LONG;
+        }
+    }
 
     /** Whether the model is computed as its publisher does, where Shoal 0.5 computes it otherwise. */
     public enum Corrected {
@@ -72,10 +95,11 @@ public record Arithmetic(
                 break;
             }
         }
-        boolean shortRope = cutOff(rest, SHORT_ROPE);
+        Rope rope =
+                cutOff(rest, Rope.SHORT.mark) ? Rope.SHORT : cutOff(rest, Rope.LONG.mark) ? Rope.LONG : Rope.UNNAMED;
         String name = rest.toString();
         boolean isDevice = name.contains(":");
-        return new Arithmetic(isDevice ? "" : name, isDevice ? name : "", dependsOnBatch, cache, corrected, shortRope);
+        return new Arithmetic(isDevice ? "" : name, isDevice ? name : "", dependsOnBatch, cache, corrected, rope);
     }
 
     /** Of a file or a claim, which names its cache in a field of its own. */
@@ -103,11 +127,11 @@ public record Arithmetic(
         if (agree(stages, stage -> stage) && rounded.isEmpty()) {
             return first;
         }
-        boolean pagesAgree = agree(stages, Arithmetic::cache) && agree(stages, Arithmetic::shortRope);
+        boolean pagesAgree = agree(stages, Arithmetic::cache) && agree(stages, Arithmetic::rope);
         Corrected corrected = agree(stages, Arithmetic::corrected) ? first.corrected : Corrected.PARTLY;
         // Kept prefixes carry this hash on the disks, so its input must stay as it is.
         List<String> names = stages.stream()
-                .map(pagesAgree ? Arithmetic::textOfOlderNodes : Arithmetic::text)
+                .map(pagesAgree ? Arithmetic::textInLookups : Arithmetic::text)
                 .toList();
         return new Arithmetic(
                 CUT + Hash256.sha256((names + " " + cut + rounded).getBytes(StandardCharsets.UTF_8)),
@@ -115,7 +139,7 @@ public record Arithmetic(
                 corrected == Corrected.PARTLY || stages.stream().anyMatch(Arithmetic::dependsOnBatch),
                 pagesAgree ? first.cache : MIXED,
                 corrected,
-                pagesAgree && first.shortRope);
+                pagesAgree ? first.rope : Rope.UNNAMED);
     }
 
     private static boolean agree(List<Arithmetic> stages, Function<Arithmetic, Object> part) {
@@ -133,23 +157,40 @@ public record Arithmetic(
     }
 
     public Arithmetic withCache(String type) {
-        return new Arithmetic(order, device, dependsOnBatch, type, corrected, shortRope);
+        return new Arithmetic(order, device, dependsOnBatch, type, corrected, rope);
     }
 
     public Arithmetic withCorrected(Corrected now) {
-        return new Arithmetic(order, device, dependsOnBatch, cache, now, shortRope);
+        return new Arithmetic(order, device, dependsOnBatch, cache, now, rope);
     }
 
-    public Arithmetic withShortRope(boolean isShort) {
-        return new Arithmetic(order, device, dependsOnBatch, cache, corrected, isShort);
+    public Arithmetic withRope(Rope factors) {
+        return new Arithmetic(order, device, dependsOnBatch, cache, corrected, factors);
+    }
+
+    /**
+     * Two machines with the same device may give it different shares of a stage. The whole has a mark too, because a file of Shoal 0.6 has
+     * none and may have been computed with any share.
+     *
+     * @param split describes what the CPU has of the stage; empty if that is nothing
+     */
+    public Arithmetic withDeviceShare(String split) {
+        String share = split.isEmpty()
+                ? ", whole"
+                : ", split "
+                        + Hash256.sha256(split.getBytes(StandardCharsets.UTF_8)).toShortHex();
+        return withNameEnding(share);
     }
 
     /** For a node that has not told all of its arithmetic. The result equals that of no other node. */
     public Arithmetic uniqueTo(NodeId node) {
-        String mark = ", node " + node.toShortHex();
+        return withNameEnding(", node " + node.toShortHex());
+    }
+
+    private Arithmetic withNameEnding(String mark) {
         return device.isEmpty()
-                ? new Arithmetic(order + mark, "", dependsOnBatch, cache, corrected, shortRope)
-                : new Arithmetic("", device + mark, dependsOnBatch, cache, corrected, shortRope);
+                ? new Arithmetic(order + mark, "", dependsOnBatch, cache, corrected, rope)
+                : new Arithmetic("", device + mark, dependsOnBatch, cache, corrected, rope);
     }
 
     /** The same model and cache on CPUs of this order. An inexact pipeline may go on with their pages. One of mixed stages takes only its own. */
@@ -165,12 +206,12 @@ public record Arithmetic(
     private Arithmetic withKernels(String name, boolean byBatch) {
         return corrected == Corrected.PARTLY || !hasOneKindOfPages()
                 ? this
-                : new Arithmetic(name, "", byBatch, cache, corrected, shortRope);
+                : new Arithmetic(name, "", byBatch, cache, corrected, rope);
     }
 
     /** Whether both compute the same function, and differ at most in how they round. */
     public boolean differsOnlyInRounding(Arithmetic other) {
-        return corrected == other.corrected && shortRope == other.shortRope;
+        return corrected == other.corrected && rope == other.rope;
     }
 
     /** For tasks, KV backups, journals and provenances. */
@@ -183,9 +224,20 @@ public record Arithmetic(
         return cache.equals(INT8) ? textBesideCache() + markOf(INT8) : textWith(markOf(cache));
     }
 
-    /** As a node of Shoal 0.6 names it: without any cache but int8. Lookups of prefixes have this text, and the node adds its own type. */
-    public String textOfOlderNodes() {
+    /** For lookups of prefixes. It names no cache but int8, as Shoal 0.6 does not, and the node adds its own type. */
+    public String textInLookups() {
         return cache.equals(INT8) || cache.equals(MIXED) ? text() : textBesideCache();
+    }
+
+    /** For KV backups to and from a node of Shoal 0.6, which the coordinator has found to compute alike. Short factors never count so. */
+    public String textOfOlderNodes() {
+        return (rope == Rope.LONG ? withRope(Rope.UNNAMED) : this).textInLookups();
+    }
+
+    /** As Shoal 0.6 has named a file of this stage: without its RoPE's factors and its device's share. */
+    public Arithmetic inOlderFiles() {
+        return new Arithmetic(
+                order, DEVICE_SHARE.matcher(device).replaceFirst(""), dependsOnBatch, cache, corrected, Rope.UNNAMED);
     }
 
     /** For a file, which names its cache in a field of its own. */
@@ -195,15 +247,10 @@ public record Arithmetic(
 
     /** For a claim, which names its cache and its context in fields of their own. */
     public String textInClaims() {
-        return withShortRope(false).textBesideCache();
+        return withRope(Rope.UNNAMED).textBesideCache();
     }
 
     private String textWith(String cacheMark) {
-        return (dependsOnBatch ? BY_BATCH : "")
-                + order
-                + device
-                + (shortRope ? SHORT_ROPE : "")
-                + cacheMark
-                + corrected.mark;
+        return (dependsOnBatch ? BY_BATCH : "") + order + device + rope.mark + cacheMark + corrected.mark;
     }
 }

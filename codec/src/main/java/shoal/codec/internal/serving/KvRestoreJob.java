@@ -129,7 +129,7 @@ final class KvRestoreJob {
                 && (best == null || best.positions() + KvTransferPlanner.LEAST_GAIN <= awaited.most())) {
             return;
         }
-        if (best == null || !listener.reserve(!best.subject().order().equals(own.textOfOlderNodes()))) {
+        if (best == null || !listener.reserve(!best.subject().order().equals(own.textInLookups()))) {
             end();
             return;
         }

@@ -91,7 +91,7 @@ public final class KvTransferScheduler implements KvMover {
                 : List.of(arithmetic);
         var queries = new ArrayList<KvCacheDirectory.Query>();
         usable.forEach(each -> queries.add(new KvCacheDirectory.Query(
-                new PrefixMessage.Subject(model, each.textOfOlderNodes(), own.pages()), false)));
+                new PrefixMessage.Subject(model, each.textInLookups(), own.pages()), false)));
         if (!prefix.scope().isEmpty()) {
             queries.add(new KvCacheDirectory.Query(subject(prefix, wait.most(), ""), true));
         }
@@ -120,7 +120,7 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     private static String orderOf(EngineEffect.Prefix prefix) {
-        return Arithmetic.parse(prefix.order()).textOfOlderNodes();
+        return Arithmetic.parse(prefix.order()).textInLookups();
     }
 
     static List<KvTransferPlanner.Stage> stages(EngineEffect.Prefix prefix) {

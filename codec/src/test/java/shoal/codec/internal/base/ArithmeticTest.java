@@ -30,6 +30,7 @@ final class ArithmeticTest {
             cpu, q8_0 cache                  | cpu                        | cpu                        | q8_0
             cpu, f32 cache, corrected        | cpu, corrected             | cpu, corrected             | f32
             by batch: ggml:CUDA0, q8_0 cache | by batch: ggml:CUDA0       | by batch: ggml:CUDA0       | q8_0
+            cpu, long RoPE, q8_0 cache       | cpu                        | cpu, long RoPE             | q8_0
             cpu, q4_0 cache                  | cpu, q4_0 cache            | cpu, q4_0 cache            | f16
             """)
     void olderVersionsKeepTheirTexts(String text, String sent, String stored, String cache) {
@@ -45,7 +46,8 @@ final class ArithmeticTest {
     void eachPartHasItsComponent() {
         String text = "by batch: ggml:0, short RoPE, q8_0 cache, corrected";
         assertEquals(
-                new Arithmetic("", "ggml:0", true, "q8_0", Arithmetic.Corrected.YES, true), Arithmetic.parse(text));
+                new Arithmetic("", "ggml:0", true, "q8_0", Arithmetic.Corrected.YES, Arithmetic.Rope.SHORT),
+                Arithmetic.parse(text));
         assertEquals("by batch: ggml:0, corrected", Arithmetic.parse(text).textInClaims());
     }
 

@@ -1,13 +1,11 @@
 package shoal.bridge.internal.model;
 
-import java.nio.charset.StandardCharsets;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
-import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.internal.base.Arithmetic;
@@ -34,20 +32,12 @@ public final class StageArithmetic {
             int contextLength,
             CacheFormat cache,
             Corrections corrections) {
-        Arithmetic whole = of(kernels);
-        // Two machines with the same GPU may give it different shares of the layers.
-        boolean isSplit = !kernels.keepsSumOrder()
-                && !kernels.dependsOnBatch()
-                && !compiled.placement().isEmpty();
-        return (isSplit ? split(whole, layers + compiled.placement()) : whole)
+        Arithmetic own = of(kernels);
+        String split = compiled.placement().isEmpty() ? "" : layers + compiled.placement();
+        return (kernels.keepsSumOrder() || kernels.dependsOnBatch() ? own : own.withDeviceShare(split))
                 .withCache(cache.label())
                 .withCorrected(Arithmetic.Corrected.of(!corrections.equals(Corrections.NONE)))
-                .withShortRope(contextLength <= shortRopeContext(header));
-    }
-
-    private static Arithmetic split(Arithmetic whole, String placement) {
-        return Arithmetic.parse(whole.text() + ", split "
-                + Hash256.sha256(placement.getBytes(StandardCharsets.UTF_8)).toShortHex());
+                .withRope(Arithmetic.Rope.of(contextLength, shortRopeContext(header)));
     }
 
     /** The longest context that gives a model other RoPE factors than its full one; 0 for a model without LongRoPE. */

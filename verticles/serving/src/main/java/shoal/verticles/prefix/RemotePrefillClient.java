@@ -132,7 +132,9 @@ public final class RemotePrefillClient implements PromptSource {
                 throw new IOException(
                         there.corrected() != ours.corrected()
                                 ? "its version of Shoal computes this model otherwise than the publisher. Upgrade it"
-                                : "its context gives this model another RoPE. Set the same context on both");
+                                : there.rope() == Arithmetic.Rope.UNNAMED
+                                        ? "its version of Shoal does not tell which RoPE it gives this model. Upgrade it"
+                                        : "its context gives this model another RoPE. Set the same context on both");
             }
             CacheFormat type = sent == CacheFormat.INT8 && !line.knowsInt8() ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(

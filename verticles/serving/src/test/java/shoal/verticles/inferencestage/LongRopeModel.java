@@ -1,8 +1,11 @@
 package shoal.verticles.inferencestage;
 
+import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -16,28 +19,36 @@ import shoal.codec.gguf.MetadataValue;
 import shoal.codec.gguf.TensorInfo;
 
 /** A Llama model with the two sets of RoPE factors of Phi 3, of which the context's length chooses one. */
-final class LongRopeModel implements TensorSource {
-    static final int ORIGINAL_CONTEXT = 128;
+public final class LongRopeModel implements TensorSource {
+    public static final int ORIGINAL_CONTEXT = 128;
 
     private static final String SHORT = "rope_factors_short.weight";
     private static final String LONG = "rope_factors_long.weight";
 
     private final TensorSource original;
-    private final Gguf header;
+    private final GgufWriter.Written written;
 
-    LongRopeModel(TensorSource original) {
+    public LongRopeModel(TensorSource original) {
         this.original = original;
         var metadata = new LinkedHashMap<>(original.header().metadata());
         metadata.put("llama.rope.scaling.original_context_length", new MetadataValue.UInt32(ORIGINAL_CONTEXT));
         var tensors = new ArrayList<>(original.header().tensors());
         long pairs = Architectures.config(original.header()).ropeDimensions() / 2;
         List.of(SHORT, LONG).forEach(name -> tensors.add(new TensorInfo(name, List.of(pairs), GgmlType.F32, 0)));
-        header = GgufWriter.write(metadata, tensors).gguf();
+        written = GgufWriter.write(metadata, tensors);
+    }
+
+    public Path writeTo(Path file) throws IOException {
+        byte[] bytes = Arrays.copyOf(written.header(), (int) written.fileSize());
+        for (TensorInfo tensor : header().tensors()) {
+            MemorySegment.ofArray(bytes).asSlice(header().fileOffset(tensor)).copyFrom(tensor(tensor));
+        }
+        return Files.write(file, bytes);
     }
 
     @Override
     public Gguf header() {
-        return header;
+        return written.gguf();
     }
 
     @Override

@@ -347,9 +347,7 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
                 true,
                 1000,
                 stage.join(epoch),
-                machine.isOlder
-                        ? arithmetic.withShortRope(false).textOfOlderNodes().replaceFirst(", split \\p{XDigit}+", "")
-                        : arithmetic.text(),
+                machine.isOlder ? arithmetic.inOlderFiles().textOfOlderNodes() : arithmetic.text(),
                 0,
                 Result.HeldCopies.NONE,
                 stage.stage().contextLength());

@@ -20,11 +20,13 @@ import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.DamagedPrefixException;
 import shoal.bridge.prefix.PrefixFile;
 import shoal.bridge.prefix.PrefixStates;
+import shoal.bridge.prefix.PrefixView;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.prefix.PageHashes;
+import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.Frame;
@@ -91,19 +93,16 @@ final class PrefixAddCommand implements Callable<Integer> {
             try (LocalModel local = computeOptions.open(
                     found, _ -> header.kind().cache().equals(CacheFormat.INT8.label()), (_, _) -> header.positions())) {
                 Stage stage = local.generator().onlyStage();
-                requireFits(header, made.kind(local, found.path()).get(), stage);
-                int checked = PrefixStates.check(file, header, stage, checkPages, new SecureRandom());
-                Files.move(
-                        file,
-                        made.shelf().placeOfMade(header),
-                        StandardCopyOption.ATOMIC_MOVE,
-                        StandardCopyOption.REPLACE_EXISTING);
+                StateKind own = made.kind(local, found.path()).get();
+                requireFits(header, own, stage);
+                int checked = check(file, header, own, stage);
+                String name = keep(file, header, own, made.shelf());
                 environment
                         .out()
                         .printf(
                                 Locale.ROOT,
                                 "%s: %,d tokens; %,d of %,d pages were computed again and agree%n",
-                                header.name(),
+                                name,
                                 header.positions(),
                                 checked,
                                 header.pages().hashes().size());
@@ -115,6 +114,45 @@ final class PrefixAddCommand implements Callable<Integer> {
             CommandPeer.delete(passing);
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    private int check(Path file, PrefixHeader header, StateKind own, Stage stage) throws IOException {
+        try {
+            return PrefixStates.check(file, header, stage, checkPages, new SecureRandom());
+        } catch (DamagedPrefixException differs) {
+            if (header.kind().equals(own)) {
+                throw differs;
+            }
+            throw new IOException(
+                    prefix + " is not added: " + differs.reason() + ". Shoal 0.6 or older may have made it with"
+                            + " another --context or --device. Pass those, or make it here.",
+                    differs);
+        }
+    }
+
+    /** A file of Shoal 0.6 may not name all of its arithmetic. Its pages have proved to be this stage's, so it gets that name. */
+    private static String keep(Path file, PrefixHeader header, StateKind own, PrefixStore shelf) throws IOException {
+        if (header.kind().equals(own)) {
+            Files.move(
+                    file,
+                    shelf.placeOfMade(header),
+                    StandardCopyOption.ATOMIC_MOVE,
+                    StandardCopyOption.REPLACE_EXISTING);
+            return header.name();
+        }
+        var named = new PrefixHeader(
+                own,
+                header.layers(),
+                header.pages(),
+                header.snapshots(),
+                header.parts(),
+                header.tokens(),
+                header.salt());
+        try (var view = new PrefixView(List.of(new PrefixChoice.Share<>(file, header.layers())), header.positions())) {
+            shelf.make(named, view::copyTo);
+        }
+        Files.deleteIfExists(shelf.placeOfMade(header));
+        return named.name();
     }
 
     /** The hexadecimal digits of a name as it was typed. */
@@ -180,7 +218,7 @@ final class PrefixAddCommand implements Callable<Integer> {
                     prefix + " was computed by Shoal 0.5 or older, which computes this model otherwise than"
                             + " its publisher. Make the prefix again.");
         }
-        if (!its.equals(own)) {
+        if (!its.equals(own) && !its.arithmetic().equals(own.arithmetic().inOlderFiles())) {
             throw new IOException(prefix + " was computed with a cache of " + its.cache() + " in the order '"
                     + its.order() + "', and here it is " + own.cache() + " and '" + own.order()
                     + "'. Pass --cache-type, --context or --device, or make the prefix here.");

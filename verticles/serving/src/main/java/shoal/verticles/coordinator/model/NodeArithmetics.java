@@ -87,7 +87,9 @@ public final class NodeArithmetics {
             named = named.withCache(cache);
         }
         // It offers the context of its setting, or what its memory holds. Only the setting changes the RoPE.
-        boolean mayHaveShortRope = shortRopeContext > 0 && task.contextLength() <= shortRopeContext;
+        Arithmetic.Rope rope = Arithmetic.Rope.of(task.contextLength(), shortRopeContext);
+        boolean mayHaveShortRope = rope == Arithmetic.Rope.SHORT;
+        named = mayHaveShortRope ? named : named.withRope(rope);
         // It names its GPU, but not the layers that have found no room there.
         boolean mayBeSplit = !named.device().isEmpty() && !named.dependsOnBatch();
         if (told.cache() == null || mayHaveShortRope || mayBeSplit) {
@@ -180,10 +182,12 @@ public final class NodeArithmetics {
                                 : new Difference(
                                         "with a KV cache of " + own.cache() + " instead of " + others.cache(),
                                         "run there: shoal config set compute.cache " + usual.setting),
-                        own.shortRope() == others.shortRope()
+                        own.rope() == others.rope()
                                 ? null
                                 : new Difference(
-                                        "with the RoPE of a " + (own.shortRope() ? "shorter" : "longer") + " context",
+                                        "with the RoPE of a "
+                                                + (own.rope() == Arithmetic.Rope.SHORT ? "shorter" : "longer")
+                                                + " context",
                                         "give it the context of the others (see shoal config there)"),
                         own.corrected() == others.corrected()
                                 ? null
@@ -225,7 +229,7 @@ public final class NodeArithmetics {
         Arithmetic arithmetic = kernelsOf(node)
                 .withCache(cacheOf(model, setting, offersInt8))
                 .withCorrected(Arithmetic.Corrected.of(corrects && model.isCorrected()))
-                .withShortRope(context != 0 && context <= model.shortRopeContext());
+                .withRope(Arithmetic.Rope.of(context == 0 ? Integer.MAX_VALUE : context, model.shortRopeContext()));
         return new Expected(arithmetic, setting, context);
     }
 
