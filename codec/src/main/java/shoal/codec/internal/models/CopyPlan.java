@@ -245,8 +245,16 @@ public final class CopyPlan {
      * lack one already, those that are off and have such a part.
      */
     public List<Member> lostWith(ModelFiles model) {
+        List<Member> whole = neededFor(model);
+        List<Member> weights = model.all().size() == 1 ? whole : neededFor(weightsOf(model));
+        return disks.values().stream()
+                .map(MemberDisk::member)
+                .filter(member -> whole.contains(member) || weights.contains(member))
+                .toList();
+    }
+
+    private List<Member> neededFor(ModelFiles files) {
         Survey survey = survey();
-        ModelFiles files = survey.isWhole(model, _ -> true) ? model : weightsOf(model);
         Predicate<Survey.Seen> lives =
                 seen -> disks.get(seen.member().id()) instanceof MemberDisk disk && counts(disk, files);
         if (disks.values().stream()
@@ -285,7 +293,7 @@ public final class CopyPlan {
     }
 
     /** A model that has lost its projector or its adapter is still worth keeping. */
-    private static ModelFiles weightsOf(ModelFiles files) {
+    public static ModelFiles weightsOf(ModelFiles files) {
         return new ModelFiles(files.weights(), null, files.facts(), files.origins(), files.shares());
     }
 

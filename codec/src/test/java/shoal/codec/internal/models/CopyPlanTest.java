@@ -17,8 +17,10 @@ import shoal.codec.internal.models.MemberDisk.State;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelEntry;
+import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.swarm.Bitfield;
+import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 class CopyPlanTest {
@@ -61,6 +63,25 @@ class CopyPlanTest {
 
     private static String mirrors(CopyPlan plan) {
         return plan.mirrorsOf(ROOT).stream().map(disk -> disk.member().name()).collect(Collectors.joining(" "));
+    }
+
+    @Test
+    void theLastLivingWeightsCountThoughTheirProjectorIsOnAMachineThatIsOff() {
+        ModelFiles weights = MODEL.files();
+        var projector = new Frame.FileEntry(Disks.hash("eye"), Disks.hash("eye"), "mmproj.gguf", SIZE);
+        var seeing = new ModelFiles(weights.weights(), projector, weights.facts(), List.of(), weights.shares());
+        Bitfield all = Bitfield.all(Disks.PIECES);
+        var both = new DiskReport(
+                0, 0, List.of(Disks.held(ROOT, all), Disks.held(projector.piecesRoot(), all)), List.of());
+        List<MemberDisk> disks = List.of(
+                new MemberDisk(Disks.member(0, Right.COORDINATE), State.OFF, NOW, both, null),
+                disk(1, "####"),
+                disk(2, "...."));
+        var list = new ModelList(List.of(MODEL.withFiles(seeing)));
+
+        assertEquals(
+                List.of(disks.get(0).member(), disks.get(1).member()),
+                new CopyPlan(list, Set.of(), disks, _ -> false, NOW).lostWith(seeing));
     }
 
     @ParameterizedTest
