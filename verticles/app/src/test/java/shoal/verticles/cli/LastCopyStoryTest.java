@@ -110,7 +110,7 @@ final class LastCopyStoryTest {
         hub.files.put("tales.gguf", Checkout.variant(1));
         Computer desk = testbed.on("desk").up(COMPUTES_NOTHING).awaitStart();
         desk.command("pull", LocalHub.REPOSITORY);
-        laptopWithRoomForOne(desk);
+        Computer laptop = laptopWithRoomForOne(desk);
         pull(desk, "other.gguf", 2);
         hub.fault = exchange -> LocalHub.status(exchange, 404, "Server", "gone");
         CommandPeer.delete(desk.home.resolve(".cache/huggingface"));
@@ -118,6 +118,8 @@ final class LastCopyStoryTest {
         String refusal = ask(desk, "other.gguf");
 
         assertTrue(refusal.contains(LocalHub.REPOSITORY + " stays"), refusal);
+        Run byFile = laptop.attempt("rm", onlyFileOf(laptop));
+        assertTrue(byFile.said().contains("is the last copy of " + LocalHub.REPOSITORY), byFile::said);
         hub.fault = _ -> false;
         testbed.await(() -> ask(desk, "other.gguf").contains("\"choices\""));
     }
@@ -227,6 +229,42 @@ final class LastCopyStoryTest {
 
     @Test
     @Tag("deep")
+    void anOriginalOnAMachineThatIsOffDoesNotFreeItsName() throws Exception {
+        Computer desk = testbed.on("desk").up().awaitStart();
+        Computer laptop = testbed.on("laptop").join(desk.invitation()).awaitStart();
+        pull(laptop, "own.gguf", 1);
+        awaitRow(desk, "own.gguf desk, laptop any machine");
+        laptop.crash();
+        awaitRow(desk, "own.gguf desk, laptop (off) any but desk");
+
+        pull(desk, "own.gguf", 2);
+
+        assertAnswers(desk, "own-earlier.gguf");
+    }
+
+    @Test
+    @Tag("deep")
+    void aLaterFileAtADeletedOriginalsPathOrOfUpLeavesTheLastCopy() throws Exception {
+        Computer desk = testbed.on("desk").up().awaitStart();
+        testbed.on("laptop").join(desk.invitation()).awaitStart();
+        for (int variant = 1; variant < 3; variant++) {
+            Path own = pull(desk, "own.gguf", variant);
+            awaitRow(desk, "own.gguf desk, laptop any machine");
+            Files.delete(own);
+            testbed.await(() -> !desk.command("status").replaceAll(" +", " ").contains("own.gguf desk, laptop any m"));
+        }
+        assertAnswers(desk, "own-earlier.gguf");
+        desk.crash();
+
+        desk.up(Files.write(testbed.directory().resolve("own.gguf"), Checkout.variant(3))
+                        .toString())
+                .awaitStart();
+
+        assertAnswers(desk, "own-earlier2.gguf");
+    }
+
+    @Test
+    @Tag("deep")
     void aProjectorWhoseFileIsDeletedStaysOnItsMirror() throws Exception {
         Path model = testbed.directory().resolve("models/seeing.gguf");
         TinyModels.writeSeeing(0, model);
@@ -277,6 +315,10 @@ final class LastCopyStoryTest {
         pull(last, "own.gguf", 1);
         awaitRow(desk, "own.gguf pc2, pc3, pc6 any machine");
         List<Computer> pages = room.subList(0, 5);
+        for (Computer page : pages) { // A first look does not wait long for the keeper's survey.
+            testbed.await(
+                    () -> page.get("/v1/shoal/members").at("/copies/0/machines").size() == 3);
+        }
         List<Long> before = pages.stream().map(LastCopyStoryTest::surveysOfAll).toList();
         long atDesk = surveysOfAll(desk);
         long begun = System.nanoTime();

@@ -44,7 +44,7 @@ public final class DisplacedModels {
     /** For the user, who gives the old name away. */
     public static String note(ModelEntry old, ModelEntry kept) {
         return "the earlier " + old.name() + " stays as " + kept.name()
-                + ", since its file is gone and a member may have the last copy. To delete it: shoal rm " + kept.name();
+                + ", since a member may have its last copy. To delete it: shoal rm " + kept.name();
     }
 
     /** Call it before these weights get the name. It blocks. @param survey is asked only if it decides */
@@ -86,9 +86,11 @@ public final class DisplacedModels {
                 : now;
     }
 
+    /** An original on a machine that is off may never return. */
     private static boolean hasOnlyCopies(Survey survey, ModelFiles files) {
-        return survey.isWhole(files, _ -> true)
+        return survey.isWhole(CopyPlan.weightsOf(files), _ -> true)
                 && survey.machines().stream()
+                        .filter(Survey.Seen::isOn)
                         .flatMap(seen -> seen.report().of(files.root()).stream())
                         .noneMatch(held -> held.pieces().isFull() && held.linkedBytes() > 0);
     }

@@ -49,9 +49,9 @@ final class LastCopyGuard implements EvictionGuard {
             if (!listed.isEmpty()) {
                 CopyPlan plan = host.plan(
                         disks.confirmed(witnesses(listed)::contains),
-                        files -> CopyPlan.hasOrigin(files)
-                                && (!listed.contains(files.root())
-                                        || HubProbe.trouble(host, files, "late").isEmpty()));
+                        files -> listed.contains(files.root())
+                                ? HubProbe.canFetchAgain(host.variables(), files)
+                                : CopyPlan.hasOrigin(files));
                 for (Hash256 root : listed) {
                     plan.lostByDeleting(host.book().machine(), root)
                             .ifPresent(model -> refusals.put(root, whyItStays(model, plan)));
@@ -91,7 +91,9 @@ final class LastCopyGuard implements EvictionGuard {
         return new SwarmStore(host.book().store())
                 .aside().stream()
                         .flatMap(swarm -> CopyPlan.entriesWith(swarm.models(), root))
-                        .filter(model -> !(model.files() instanceof ModelFiles files && CopyPlan.hasOrigin(files)))
+                        .filter(model -> !(model.files() instanceof ModelFiles files
+                                && files.root().equals(root)
+                                && HubProbe.canFetchAgain(host.variables(), files)))
                         .map(model -> model.name()
                                 + " stays, since it may be the last copy of a swarm that this machine has left. Delete it (shoal rm "
                                 + root.toShortHex() + ").");

@@ -86,8 +86,12 @@ final class LocalModelFiles {
         }
     }
 
-    /** Where a name's file was last pulled from. Its claim and its link go as soon as that file changes. */
-    record Pulled(String name, String path) {}
+    /**
+     * Where a name's file was last pulled from. Its claim and its link go as soon as that file changes.
+     *
+     * @param wasDeleted whether the swarm has been told that the file is gone. A later file at this path is then not saved over it
+     */
+    record Pulled(String name, String hash, String path, boolean wasDeleted) {}
 
     LocalModelFiles(ModelFileStore store, CommandBus bus, ModelListRecord book, Map<String, String> variables)
             throws IOException {
@@ -106,12 +110,21 @@ final class LocalModelFiles {
         }
     }
 
-    /** Notes the user's path of a pull, and returns whether the last one under this name had the same. */
-    boolean notePull(String name, String path) {
-        var now = new Pulled(name, path);
-        boolean isSame = pulled.all().contains(now);
-        pulled.replace(earlier -> earlier.name.equals(name), now);
-        return isSame;
+    /** Notes the user's path of a pull, and returns the note of the last one under this name. */
+    synchronized Optional<Pulled> notePull(String name, Hash256 root, String path) {
+        Optional<Pulled> last = pulled.all().stream()
+                .filter(earlier -> earlier.name.equals(name))
+                .findFirst();
+        pulled.replace(earlier -> earlier.name.equals(name), new Pulled(name, root.toHex(), path, false));
+        return last;
+    }
+
+    private void noteIfDeleted(Hash256 root) {
+        for (Pulled note : pulled.all()) {
+            if (!note.wasDeleted && root.toHex().equals(note.hash) && Files.notExists(Path.of(note.path))) {
+                pulled.replace(note::equals, new Pulled(note.name, note.hash, note.path, true));
+            }
+        }
     }
 
     /** The folder for what is downloaded past the hub's cache. */
@@ -293,6 +306,7 @@ final class LocalModelFiles {
     }
 
     synchronized DiskReport.Held held(Hash256 root, long owedBytes, String trouble) throws IOException {
+        noteIfDeleted(root);
         long written = store.isUsersOwn(root) ? 0 : store.ownBytes(root);
         long linked = 0;
         var paths = new HashSet<Path>();

@@ -110,7 +110,9 @@ final class ModelAvailabilityCheck {
             last = new Probe(now, pieces, now + BUSY_NANOS, "");
         } else if (now - last.nanos >= FRESH_NANOS && host.book().right().includes(Right.COMPUTE)) {
             String trouble = HubProbe.trouble(
-                    host, files, now - last.busyUntilNanos < 0 ? "" : "it does not answer. Check the network.");
+                    host.variables(),
+                    files,
+                    now - last.busyUntilNanos < 0 ? "" : "it does not answer. Check the network.");
             last = new Probe(System.nanoTime(), pieces, last.busyUntilNanos, trouble);
         }
         probes.put(files.root(), last);

@@ -14,6 +14,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.vision.PictureInput;
 import shoal.bridge.vision.Projector;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.models.ModelEntry;
@@ -61,7 +62,7 @@ final class PullTask {
     ModelEntry run() throws IOException {
         boolean isElsewhere = resolver.isElsewhere(name.typed());
         ModelFiles files = withLastProjector(isElsewhere ? fromWeb() : resolved());
-        if (!isSavedOver()) {
+        if (!isSavedOver(files.root())) {
             DisplacedModels.keep(host, name.shown(), files.root(), disks::survey, pull::warn);
         }
         return ModelEntry.of(
@@ -73,12 +74,16 @@ final class PullTask {
     }
 
     /** Whether the name's earlier file lay where the new one does. Its user has then replaced it, and wants the same of the copies. */
-    private boolean isSavedOver() throws IOException {
-        if (PullTarget.meansFile(name.typed()) && host.disk().notePull(name.shown(), name.typed())) {
-            return true;
+    private boolean isSavedOver(Hash256 root) throws IOException {
+        ModelListRecord book = host.book().models();
+        if (PullTarget.meansFile(name.typed())
+                && host.disk().notePull(name.shown(), root, name.typed()).orElse(null)
+                        instanceof LocalModelFiles.Pulled last
+                && book.list().find(name.shown()).map(ModelEntry::files).orElse(null) instanceof ModelFiles listed
+                && listed.root().toHex().equals(last.hash())) {
+            return !last.wasDeleted() && last.path().equals(name.typed());
         }
         // Neither up nor an earlier version has left such a note.
-        ModelListRecord book = host.book().models();
         Path link = book.pulledLinks().resolve(file);
         for (ModelEntry old : book.list().find(name.shown()).stream().toList()) {
             for (Path earlier : List.of(book.pulledLinks(), book.namedLinks())) {

@@ -9,6 +9,7 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.models.HubProbe;
 import shoal.verticles.models.ModelReplicationReport;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -40,15 +41,15 @@ public final class LastCopies {
             return;
         }
         Hash256 root = item.metainfo().piecesRoot();
-        List<String> models = CopyPlan.entriesWith(book.models().list(), root)
-                .filter(entry -> !(entry.files() instanceof ModelFiles files
-                        && files.root().equals(root)
-                        && CopyPlan.hasOrigin(files)))
-                .map(ModelEntry::name)
-                .toList();
+        List<ModelEntry> models =
+                CopyPlan.entriesWith(book.models().list(), root).toList();
         var machine = new MachineStore(environment, store, book);
         for (Reply.Copies model : models.isEmpty() ? List.<Reply.Copies>of() : on(machine, book.name())) {
-            if (models.contains(model.model())) {
+            if (models.stream()
+                    .filter(entry -> entry.name().equals(model.model()))
+                    .anyMatch(entry -> !(entry.files() instanceof ModelFiles files
+                            && files.root().equals(root)
+                            && HubProbe.canFetchAgain(environment.variables(), files)))) {
                 String others = uncounted(machine, book.name(), model);
                 throw new IOException(item.metainfo().name() + (others.isEmpty() ? " is" : " may be")
                         + " the last copy of " + model.model() + ", which cannot be fetched again. "

@@ -16,6 +16,7 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
@@ -88,29 +89,33 @@ final class UpModels {
     }
 
     /**
-     * The members delete a model that {@code up} no longer names. One whose file is gone from here counts as pulled instead, and gets
-     * another name if other weights take its own.
+     * The members delete a model that {@code up} no longer names. One whose file is gone from here counts as pulled instead. Like a
+     * pulled one whose file is not here, it gets another name if other weights take its own.
      */
     private List<ModelEntry> onlyOnMembers(LocalSwarmRecords book) throws IOException {
         ModelList list = book.models().list();
         var staying = new ArrayList<ModelEntry>();
         for (ModelEntry entry : book.roster().members().size() > 1 ? list.listed() : List.<ModelEntry>of()) {
-            if (entry.state() != ModelEntry.State.NAMED
-                    || !(entry.files() instanceof ModelFiles earlier)
+            boolean isNamed = entry.state() == ModelEntry.State.NAMED;
+            if (!(entry.files() instanceof ModelFiles earlier)
                     || SplitSet.fileNames(entry.file()).stream()
-                            .allMatch(part -> Files.exists(SeedLinks.place(settings.store(), part)))) {
+                            .allMatch(part -> Files.exists(
+                                    isNamed
+                                            ? SeedLinks.place(settings.store(), part)
+                                            : book.models().pulledLinks().resolve(part)))) {
                 continue;
             }
             Path namesake = files.stream()
-                    .filter(file -> seededName(file).equals(entry.file()))
+                    .filter(file -> seededName(file).equals(entry.file())
+                            || ModelName.plain(seededName(file)).equals(ModelName.plain(entry.name())))
                     .findFirst()
                     .orElse(null);
-            if (namesake == null) {
+            if (namesake == null && isNamed) {
                 staying.add(entry.pulledAt(entry.stamp() + 1));
                 tell(entry.name()
                         + " stays in the swarm: its file is gone from here, so a member may have the last copy."
                         + " To delete it: shoal rm " + entry.name());
-            } else if (DisplacedModels.hasNoOtherName(list, entry) && !isMoved(earlier, namesake)) {
+            } else if (namesake != null && DisplacedModels.hasNoOtherName(list, entry) && !isMoved(earlier, namesake)) {
                 staying.add(DisplacedModels.renamed(list, entry, earlier, System.currentTimeMillis()));
                 tell(DisplacedModels.note(entry, staying.getLast()));
             }
