@@ -229,7 +229,7 @@ public record Arithmetic(
         return cache.equals(INT8) || cache.equals(MIXED) ? text() : textBesideCache();
     }
 
-    /** For KV backups to and from a node of Shoal 0.6, which the coordinator has found to compute alike. Short factors never count so. */
+    /** For KV backups to and from a node of Shoal 0.6, which names no RoPE. The coordinator knows whether that node's pages are exact. */
     public String textOfOlderNodes() {
         return (rope == Rope.LONG ? withRope(Rope.UNNAMED) : this).textInLookups();
     }

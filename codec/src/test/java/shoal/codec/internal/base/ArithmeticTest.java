@@ -52,6 +52,16 @@ final class ArithmeticTest {
     }
 
     @Test
+    void noStageHasTheNameOfAnOlderFileThatMayHaveBeenMadeOtherwise() {
+        Arithmetic older = Arithmetic.parse("opencl:0 (Radeon), corrected");
+        Arithmetic whole = older.withDeviceShare("").withRope(Arithmetic.Rope.of(4097, 4096));
+        Arithmetic split = older.withDeviceShare("0-3").withRope(Arithmetic.Rope.of(4096, 4096));
+        assertEquals("opencl:0 (Radeon), whole, long RoPE, corrected", whole.textInLookups());
+        assertTrue(split.textInLookups().matches("opencl:0 .Radeon., split \\w+, short RoPE, corrected"));
+        assertEquals(List.of(older, older), List.of(whole.inOlderFiles(), split.inOlderFiles()));
+    }
+
+    @Test
     void aCutKeepsTheNameOfItsStoredPrefixes() {
         String stored = "cut " + Hash256.sha256("[cpu, cpu] [0-1, 2-3][1]".getBytes(StandardCharsets.UTF_8));
         Arithmetic rounded = pipeline(List.of(1), "cpu, q8_0 cache", "cpu, q8_0 cache");

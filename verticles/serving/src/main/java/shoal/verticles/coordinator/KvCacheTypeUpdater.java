@@ -71,6 +71,7 @@ final class KvCacheTypeUpdater {
     /** Adds to a node's answer what an older version leaves out of its arithmetic. */
     Future<Result.TaskAccepted> complete(NodeId node, Result.TaskAccepted task) {
         return learn(node)
+                .onSuccess(older -> older.ifPresent(_ -> arithmetics.heard(node, task)))
                 .map(older -> older.map(told -> NodeArithmetics.complete(
                                 task, node, told, driver.knownModel().shortRopeContext()))
                         .orElse(task));

@@ -86,9 +86,8 @@ final class KvBackupReceiver {
         boolean int8 = Arithmetic.parse(order).cache().equals(Arithmetic.INT8);
         boolean switches = stage != null
                 && !host.hasCache(stage, int8)
-                && order.equals(stage.arithmetic()
-                        .withCache(int8 ? Arithmetic.INT8 : Arithmetic.F16)
-                        .text())
+                && order.equals(KvBackupSender.orderFor(
+                        stream.peer(), stage.arithmetic().withCache(int8 ? Arithmetic.INT8 : Arithmetic.F16)))
                 && stream.peer().isTrusted()
                 && !isInUse.test(stage);
         if (stage == null || !switches && !isOf(stage, order)) {

@@ -28,6 +28,9 @@ public final class NodeArithmetics {
     private final Map<NodeId, Result.Capabilities> reports = new HashMap<>();
     private final Map<NodeId, OlderNode> older = new HashMap<>();
 
+    /** The context that an older node's last task has offered, since its report has none. */
+    private final Map<NodeId, Integer> olderContexts = new HashMap<>();
+
     /**
      * What is known of a node of Shoal 0.6 or earlier beside its report.
      *
@@ -58,6 +61,7 @@ public final class NodeArithmetics {
         reports.put(node.node(), node);
         if (!isOlder(node)) {
             older.remove(node.node());
+            olderContexts.remove(node.node());
         }
     }
 
@@ -66,6 +70,11 @@ public final class NodeArithmetics {
         if (!(reports.get(node) instanceof Result.Capabilities report) || isOlder(report)) {
             older.put(node, told);
         }
+    }
+
+    /** An older node has taken a task. */
+    public void heard(NodeId node, Result.TaskAccepted task) {
+        olderContexts.put(node, task.contextLength());
     }
 
     public static boolean isOlder(Result.Capabilities node) {
@@ -226,10 +235,11 @@ public final class NodeArithmetics {
                 .filter(digits -> digits.matches("\\d{1,9}"))
                 .map(Integer::parseInt)
                 .orElse(0);
+        int ropeContext = context != 0 ? context : olderContexts.getOrDefault(id, Integer.MAX_VALUE);
         Arithmetic arithmetic = kernelsOf(node)
                 .withCache(cacheOf(model, setting, offersInt8))
                 .withCorrected(Arithmetic.Corrected.of(corrects && model.isCorrected()))
-                .withRope(Arithmetic.Rope.of(context == 0 ? Integer.MAX_VALUE : context, model.shortRopeContext()));
+                .withRope(Arithmetic.Rope.of(ropeContext, model.shortRopeContext()));
         return new Expected(arithmetic, setting, context);
     }
 

@@ -13,6 +13,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.model.ModelFile;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -21,21 +23,23 @@ import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.wire.ModelPreset;
+import shoal.verticles.inferencestage.LongRopeModel;
 
 class NodeArithmeticsTest {
     private static final String AUTO = Abilities.CACHE_SETTING + "auto";
 
-    private final ServedModel model = ServedModel.cut(
-            Path.of(System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf"),
-            "stories.gguf",
-            Hash256.ZERO,
-            new InfoHash(Hash256.ZERO),
-            1,
-            ModelPreset.NONE);
+    private static final Path STORIES =
+            Path.of(System.getProperty("shoal.repository"), "verticles/src/main/resources/models/stories-q8_0.gguf");
+
+    private final ServedModel model = served(STORIES);
     private final NodeArithmetics arithmetics = new NodeArithmetics(new KvCacheTypeSelector("auto", () -> false));
     private final List<NodeId> nodes = new ArrayList<>();
 
     NodeArithmeticsTest() throws IOException {}
+
+    private static ServedModel served(Path file) throws IOException {
+        return ServedModel.cut(file, "stories.gguf", Hash256.ZERO, new InfoHash(Hash256.ZERO), 1, ModelPreset.NONE);
+    }
 
     private NodeId node(String kernels, String... abilities) {
         var id = new NodeId(Hash256.sha256(new byte[] {(byte) nodes.size()}));
@@ -99,6 +103,25 @@ class NodeArithmeticsTest {
                         "it does not tell the type of its KV cache, so an answer that it shares or takes over is not exact."
                                 + " For equal bits, upgrade it"),
                 arithmetics.differences(model, nodes));
+    }
+
+    @Test
+    void anOlderNodeWithAShortRopeIsNamedAfterItsFirstTask(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("long.gguf");
+        try (ModelFile stories = ModelFile.open(STORIES)) {
+            new LongRopeModel(stories).writeTo(file);
+        }
+        ServedModel longRope = served(file);
+        NodeId older = node("vector");
+        NodeId usual = node("vector", AUTO);
+        node("vector", AUTO);
+        arithmetics.heard(older, new NodeArithmetics.OlderNode("f16", true));
+        for (int context : List.of(512, LongRopeModel.ORIGINAL_CONTEXT)) {
+            arithmetics.heard(
+                    older, new Result.TaskAccepted(1, 0, true, 1, true, "cpu", 0, Result.HeldCopies.NONE, context));
+            assertEquals(context == 512, arithmetics.computeAlike(longRope, older, usual));
+        }
+        assertEquals(Set.of(older), arithmetics.differences(longRope, nodes).keySet());
     }
 
     @Test
