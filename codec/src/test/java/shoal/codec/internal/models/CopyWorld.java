@@ -61,7 +61,10 @@ final class CopyWorld {
     private final Map<NodeId, SimCopyMachine> byId = new LinkedHashMap<>();
     private final List<String> diary = new ArrayList<>();
     private ModelList list = ModelList.EMPTY;
-    private long struckMillis = Long.MIN_VALUE / 2;
+    private final List<Loss> losses = new ArrayList<>();
+
+    /** Pieces that a machine may have confirmed just before they went. */
+    private record Loss(Hash256 root, Bitfield pieces, long millis) {}
 
     CopyWorld(long seed, Bug bug) {
         this.bug = bug;
@@ -183,7 +186,7 @@ final class CopyWorld {
         SimCopyMachine source = machine(files(model).keepers().getFirst());
         if (source.usersOwn.remove(model)) {
             note("the original of " + name(model) + " is deleted");
-            struckMillis = nowMillis();
+            losses.add(new Loss(model, Bitfield.all(Disks.PIECES), nowMillis()));
             if (source.isOn) {
                 source.spread();
             }
@@ -201,7 +204,7 @@ final class CopyWorld {
     }
 
     private void switchOff(SimCopyMachine machine) {
-        struckMillis = nowMillis();
+        models.keySet().forEach(root -> losses.add(new Loss(root, machine.pieces(root), nowMillis())));
         machine.stop();
         machines.forEach(SimCopyMachine::peerLost);
     }
@@ -228,10 +231,13 @@ final class CopyWorld {
 
     void deleted(SimCopyMachine machine, Hash256 root, Bitfield pieces) {
         note(machine.member.name() + " deletes " + name(root));
+        losses.removeIf(loss -> nowMillis() - loss.millis > CONFIRMED_MILLIS);
+        Bitfield confirmed = losses.stream()
+                .filter(loss -> loss.root.equals(root))
+                .map(Loss::pieces)
+                .reduce(union(root, other -> other.isOn), Bitfield::or);
         require(
-                canFetchAgain(files(root))
-                        || nowMillis() - struckMillis <= CONFIRMED_MILLIS
-                        || union(root, other -> other.isOn).containsAll(pieces),
+                canFetchAgain(files(root)) || confirmed.containsAll(pieces),
                 machine.member.name() + " has deleted the last living copy of " + name(root));
     }
 

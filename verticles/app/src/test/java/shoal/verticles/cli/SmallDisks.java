@@ -40,6 +40,7 @@ final class SmallDisks {
     private final Map<String, Path> originals = new LinkedHashMap<>();
     private final List<String> diary = new ArrayList<>();
     private Set<String> atHand = Set.of();
+    private int answers;
 
     SmallDisks(Function<String, Computer> computers, int count, long seed) {
         random = new Random(seed);
@@ -60,6 +61,10 @@ final class SmallDisks {
             act(step < MOST_MODELS ? 0 : step < steps / 2 && what > 9 ? 1 : what, random.nextInt(1 << 20));
             atHand = ready();
             checkStatus();
+            if (step == 0) {
+                ask(owner, "own0.gguf");
+                assertTrue(answers > 0, this::story);
+            }
         }
         while (on.size() > 1) { // In the end half of the machines die at a time, until each copy is the last.
             List<Computer> living = new ArrayList<>(on);
@@ -128,6 +133,7 @@ final class SmallDisks {
                 machine.request("POST", "/api/generate", body).body());
         diary.add(machine.name + " asks " + model + ": " + reply.path("error").asString("answered"));
         assertTrue(reply.has("response") || reply.path("error").asString("").length() > 20, reply::toString);
+        answers += reply.has("response") ? 1 : 0;
     }
 
     private Computer witness() {
@@ -174,7 +180,7 @@ final class SmallDisks {
         }
     }
 
-    /** Each model has a size of its own, which a partial file has too. */
+    /** Each model has a size of its own. A partial file has that too. */
     private long livingCopies(String model) {
         long size = Checkout.MODEL.toFile().length()
                 + 32L * (1 + List.copyOf(originals.keySet()).indexOf(model));
@@ -188,8 +194,16 @@ final class SmallDisks {
                         .flatMap(folder -> Stream.ofNullable(
                                 machine.home.resolve(folder).toFile().listFiles()))
                         .flatMap(Stream::of)
-                        .anyMatch(file -> file.length() == size))
+                        .anyMatch(file -> file.length() == size && hasAllWeights(file.toPath())))
                 .count();
+    }
+
+    private static boolean hasAllWeights(Path file) {
+        try {
+            return Files.mismatch(Checkout.MODEL, file) == Files.size(Checkout.MODEL);
+        } catch (IOException justDeleted) {
+            return false;
+        }
     }
 
     String story() {
