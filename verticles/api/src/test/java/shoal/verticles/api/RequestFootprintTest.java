@@ -255,7 +255,16 @@ final class RequestFootprintTest {
         int whileItRuns = send("/v1/completions", second).join().statusCode();
         job.compute().run();
         assertEquals(429, whileItRuns);
-        assertEquals(200, send("/v1/completions", second).join().statusCode());
+        assertAdmittedSoon("/v1/completions", second);
+    }
+
+    /** A job's end frees its bytes on the event loop, which may read the next request's head first. */
+    private void assertAdmittedSoon(String route, String body) {
+        int status = 429;
+        for (int attempt = 0; attempt < 20 && status == 429; attempt++) {
+            status = send(route, body).join().statusCode();
+        }
+        assertEquals(200, status);
     }
 
     private static Socket post(String route, String body) throws IOException {
@@ -281,6 +290,6 @@ final class RequestFootprintTest {
         cancelled.join();
         assertRefused(429, "its vectors", "/v1/embeddings", body);
         job.compute().run();
-        assertEquals(200, send("/v1/embeddings", body).join().statusCode());
+        assertAdmittedSoon("/v1/embeddings", body);
     }
 }
