@@ -2,6 +2,7 @@ package shoal.verticles.quic;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelPromise;
 import java.net.InetSocketAddress;
 import java.util.List;
@@ -62,6 +63,7 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
     private Route route;
     private @Nullable InetSocketAddress direct;
     private @Nullable RelayHandle relay;
+    private BatchSender.@Nullable Target batchTarget;
     private boolean large;
     private boolean isInHouse;
     private boolean hasTwoPaths;
@@ -138,19 +140,7 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
     @Override
     public void carry(ByteBuf packet, ChannelPromise promise) {
         int size = packet.readableBytes();
-        if (size <= LARGE_BYTES
-                && large
-                && isInHouse
-                && direct != null
-                && underlay.joined().takes(direct)) {
-            NatDatagramCodec.head(
-                            underlay.joined().add(direct, NatDatagramCodec.HEAD_BYTES + size, promise),
-                            NatDatagramCodec.DIRECT,
-                            0,
-                            peerMark,
-                            number ^ 1)
-                    .writeBytes(packet);
-        } else if (size <= SMALL_BYTES || large && size <= LARGE_BYTES || routing.isOnLoopback()) {
+        if (size <= SMALL_BYTES || large && size <= LARGE_BYTES || routing.isOnLoopback()) {
             write(route, begin(route, size).writeBytes(packet), promise);
         } else if (size <= LARGE_BYTES) {
             halves++;
@@ -161,7 +151,16 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
             size = 0;
         }
         packet.release();
-        count(route, size);
+        sent(size);
+    }
+
+    @Override
+    public BatchSender.@Nullable Target batchTarget() {
+        return batchTarget;
+    }
+
+    private void sent(int bytes) {
+        count(route, bytes);
         long now = StateMachineDriver.nowNanos();
         if (now - sentNanos >= NOTICE_NANOS) {
             sentNanos = now;
@@ -401,6 +400,9 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
                 : null;
         isInHouse =
                 address != null && elsewhere && machineHost != null && AddressScopes.isPrivate(address.getAddress());
+        batchTarget = address != null && isInHouse && large
+                ? new BatchSender.Target(address, directHead(), LARGE_BYTES, this::sent)
+                : null;
         if (choice != null) {
             choice.setLocal(isInHouse);
             hasTwoPaths = choice.rates().size() > 1;
@@ -416,6 +418,12 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
                     ? new NetworkPath(null, tcp, tcp ? "UDP does not get through to it" : "it is this machine's relay")
                     : new NetworkPath(through.name(), tcp, tcp ? "UDP does not get out of this network" : whyRelayed());
         }
+    }
+
+    private byte[] directHead() {
+        var head = new byte[NatDatagramCodec.HEAD_BYTES];
+        NatDatagramCodec.head(Unpooled.wrappedBuffer(head).clear(), NatDatagramCodec.DIRECT, 0, peerMark, number ^ 1);
+        return head;
     }
 
     private String whyAt(String host) {

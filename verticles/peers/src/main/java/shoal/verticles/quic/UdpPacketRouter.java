@@ -9,7 +9,6 @@ import io.netty.channel.ChannelPromise;
 import io.netty.channel.epoll.EpollDatagramChannel;
 import io.netty.channel.socket.DatagramPacket;
 import io.netty.channel.unix.IntegerUnixChannelOption;
-import io.netty.channel.unix.SegmentedDatagramPacket;
 import io.vertx.core.internal.ContextInternal;
 import java.net.Inet4Address;
 import java.net.InetSocketAddress;
@@ -37,7 +36,7 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
     private final Map<InetSocketAddress, Carrier> carriers = new HashMap<>();
     private final Set<Channel> unflushed = new LinkedHashSet<>();
     private @Nullable ChannelHandlerContext context;
-    private @Nullable DatagramBatch joined;
+    private @Nullable BatchSender batches;
     private int aliases;
     private boolean reading;
     private boolean written;
@@ -50,6 +49,11 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
 
         /** The address that the datagrams really come from; null if a relay hides it. */
         @Nullable InetSocketAddress origin();
+
+        /** Null while each datagram must go through {@link #carry}. */
+        default BatchSender.@Nullable Target batchTarget() {
+            return null;
+        }
     }
 
     /** @param ours reads each {@link NatDatagramCodec} with its sender; it retains what it keeps */
@@ -61,8 +65,13 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
-        joined = new DatagramBatch(added);
+        batches = new BatchSender(this, added);
         opened(added.channel());
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext removed) {
+        batches().close();
     }
 
     /** Call it before a socket opens. */
@@ -79,8 +88,8 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
         return Objects.requireNonNull(context, "the socket is not open");
     }
 
-    DatagramBatch joined() {
-        return Objects.requireNonNull(joined, "the socket is not open");
+    BatchSender batches() {
+        return Objects.requireNonNull(batches, "the socket is not open");
     }
 
     Channel socket() {
@@ -116,6 +125,10 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
 
     @Nullable Carrier carrier(InetSocketAddress alias) {
         return carriers.get(alias);
+    }
+
+    BatchSender.@Nullable Target batchTarget(InetSocketAddress alias) {
+        return carriers.get(alias) instanceof Carrier carrier ? carrier.batchTarget() : null;
     }
 
     /** The address behind an alias, for people to read. No right may depend on it. */
@@ -183,17 +196,11 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
     @Override
     public void write(ChannelHandlerContext from, Object message, ChannelPromise promise) {
         var packet = (DatagramPacket) message;
-        if (!Ip.isAlias(packet.recipient())) {
+        if (Ip.isAlias(packet.recipient())) {
+            write(packet.content(), packet.recipient(), promise);
+        } else {
             from.write(packet, promise);
-            return;
         }
-        ByteBuf bytes = packet.content();
-        if (packet instanceof SegmentedDatagramPacket several) {
-            while (bytes.readableBytes() > several.segmentSize()) {
-                write(bytes.readRetainedSlice(several.segmentSize()), packet.recipient(), newPromise());
-            }
-        }
-        write(bytes, packet.recipient(), promise);
     }
 
     /** Sends to an address or an alias, without a flush. */
@@ -206,7 +213,6 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
             succeedLater(promise);
         } else {
             written = true;
-            joined().write();
             context().write(new DatagramPacket(datagram, to), promise);
         }
     }
@@ -246,6 +252,12 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
         }
     }
 
+    /** As {@link #flushSoon}, for what was written past this handler. */
+    void flushAfterReading() {
+        written = true;
+        flushSoon();
+    }
+
     ChannelPromise newPromise() {
         return context().newPromise();
     }
@@ -270,7 +282,6 @@ final class UdpPacketRouter extends ChannelDuplexHandler {
     @Override
     public void flush(ChannelHandlerContext from) {
         written = false;
-        joined().write();
         while (!unflushed.isEmpty()) {
             Channel tunnel = unflushed.iterator().next();
             unflushed.remove(tunnel);

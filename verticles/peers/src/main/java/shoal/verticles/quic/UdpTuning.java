@@ -1,7 +1,5 @@
 package shoal.verticles.quic;
 
-import static io.netty.handler.codec.quic.QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR;
-
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelHandler;
@@ -77,13 +75,13 @@ final class UdpTuning {
         builder.flushStrategy(FlushStrategy.afterNumBytes(FLUSH_BYTES));
     }
 
-    private static ChannelHandler tuned(UdpSegmentationOffload sending, ChannelHandler... handlers) {
+    private static ChannelHandler tuned(ChannelHandler... handlers) {
         return new ChannelInitializer<>() {
             @Override
             protected void initChannel(Channel channel) {
                 channel.config().setOption(ChannelOption.SO_RCVBUF, SocketBuffers.WANTED_BYTES);
                 channel.config().setOption(ChannelOption.SO_SNDBUF, SocketBuffers.WANTED_BYTES);
-                boolean joined = sending.isLoopback() && receivesJoined(channel);
+                boolean joined = receivesJoined(channel);
                 boolean together = !joined
                         && channel.config()
                                 .setOption(EpollChannelOption.MAX_DATAGRAM_PAYLOAD_SIZE, RECEIVE_BUFFER_BYTES);
@@ -95,7 +93,7 @@ final class UdpTuning {
                                 ChannelOption.RECVBUF_ALLOCATOR,
                                 new FixedRecvByteBufAllocator(bytes).maxMessagesPerRead(64));
                 channel.config().setOption(ChannelOption.WRITE_BUFFER_WATER_MARK, WAITING_BYTES);
-                channel.pipeline().addLast(sending.new Watch()).addLast(handlers);
+                channel.pipeline().addLast(handlers);
             }
         };
     }
@@ -122,7 +120,6 @@ final class UdpTuning {
     /** Takes connections, and lends its socket to a {@link Client}. */
     static final class Server extends QuicServerImpl {
         private final int payloadBytes;
-        private final UdpSegmentationOffload sending;
         private final PacketDemultiplexer.Ids ids = new PacketDemultiplexer.Ids(DatagramMac.RANDOM.nextLong());
         private final Client client;
         private final UdpPacketRouter underlay;
@@ -142,7 +139,6 @@ final class UdpTuning {
             this.client = client;
             this.underlay = underlay;
             payloadBytes = client.payloadBytes;
-            sending = client.sending;
             this.config = config;
             this.strangers = strangers;
             this.accept = accept;
@@ -184,6 +180,7 @@ final class UdpTuning {
                                             vertx.transport().convert(channel.remoteSocketAddress()),
                                             true,
                                             shaken));
+                    BatchSender.attachTo(channel);
                     strangers.arrived(channel);
                 }
             };
@@ -202,8 +199,7 @@ final class UdpTuning {
                 tune(builder, payloadBytes);
                 ((QuicServerCodecBuilder) builder)
                         .handler(arrivals(context, metrics))
-                        .connectionIdAddressGenerator(ids)
-                        .option(SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, sending);
+                        .connectionIdAddressGenerator(ids);
                 return builder;
             });
         }
@@ -215,14 +211,18 @@ final class UdpTuning {
             Future<ChannelHandler> dialling = client.codec(context, id, metrics);
             return super.channelHandler(context, id, metrics)
                     .compose(accepting -> dialling.map(codec -> tuned(
-                            sending, underlay, new PacketDemultiplexer(ids, accepting, strangers), accepting, codec)));
+                            underlay,
+                            new PacketDemultiplexer(ids, accepting, strangers),
+                            new BatchReceiver(accepting, ids.maxConnectionIdLength()),
+                            accepting,
+                            new BatchReceiver(codec, PacketDemultiplexer.DIALLED_ID_BYTES),
+                            codec)));
         }
     }
 
     /** Makes connections. */
     static final class Client extends QuicClientImpl {
         private final int payloadBytes;
-        private final UdpSegmentationOffload sending;
         private final ChannelHandler[] before;
 
         /** @param before stand before the codec if it opens a socket of its own */
@@ -230,7 +230,6 @@ final class UdpTuning {
             super((VertxInternal) vertx, config, null, ssl);
             this.before = before;
             this.payloadBytes = payloadBytes;
-            sending = new UdpSegmentationOffload(vertx, payloadBytes);
         }
 
         @Override
@@ -247,9 +246,10 @@ final class UdpTuning {
         protected Future<ChannelHandler> channelHandler(
                 ContextInternal context, ServerID id, TransportMetrics<?> metrics) throws Exception {
             return codec(context, id, metrics).map(codec -> {
-                ChannelHandler[] all = Arrays.copyOf(before, before.length + 1);
-                all[before.length] = codec;
-                return tuned(sending, all);
+                ChannelHandler[] all = Arrays.copyOf(before, before.length + 2);
+                all[before.length] = new BatchReceiver(codec, PacketDemultiplexer.DIALLED_ID_BYTES);
+                all[before.length + 1] = codec;
+                return tuned(all);
             });
         }
 
@@ -266,11 +266,9 @@ final class UdpTuning {
         /** To be told of each connection that was made: its codec takes no options of channels to come. */
         void made(QuicConnection connection) {
             logFailures(connection);
-            ((QuicConnectionInternal) connection)
+            BatchSender.attachTo((QuicChannel) ((QuicConnectionInternal) connection)
                     .channelHandlerContext()
-                    .channel()
-                    .config()
-                    .setOption(SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, sending);
+                    .channel());
         }
     }
 }
