@@ -10,13 +10,14 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.WebAddress;
 
-/** Downloads one file in one stream, has it hashed meanwhile, and resumes by range requests (RFC 9110, section 14). */
+/** Downloads one file, has it hashed meanwhile, and resumes by range requests (RFC 9110, section 14). It takes one stream, unless {@link ParallelRanges} are faster. */
 public final class ResumableDownload {
     /** The most consecutive attempts that may bring no new byte, unless the job waits for the network. */
     public static final int ATTEMPTS = 6;
@@ -31,6 +32,7 @@ public final class ResumableDownload {
     private static final long RANGE_BYTES = 8L << 30;
 
     private final HttpRangeReader remote;
+    private final ParallelRanges ranges;
     private final URI address;
     private final Duration timeout;
     private final long bytesPerSecond;
@@ -89,7 +91,19 @@ public final class ResumableDownload {
     /** @param bytesPerSecond at most; 0 for no limit */
     public ResumableDownload(
             HttpDownloadClient client, URI address, Duration timeout, long bytesPerSecond, Target target) {
+        this(client, address, timeout, bytesPerSecond, target, System::nanoTime);
+    }
+
+    /** @param clock times the connections */
+    ResumableDownload(
+            HttpDownloadClient client,
+            URI address,
+            Duration timeout,
+            long bytesPerSecond,
+            Target target,
+            LongSupplier clock) {
         this.remote = new HttpRangeReader(client, address);
+        ranges = new ParallelRanges(remote, timeout, clock);
         this.address = address;
         this.timeout = timeout;
         this.bytesPerSecond = bytesPerSecond;
@@ -141,7 +155,7 @@ public final class ResumableDownload {
         }
         try (HttpDownloadResponse response = remote.get(headers, timeout)) {
             boolean isRange = response.status() == 206;
-            if (isRange && resume.offset > 0 && !continues(response, resume)) {
+            if (isRange && resume.offset > 0 && !response.continues(resume.validator)) {
                 throw discard("the file there has changed");
             }
             target.inspect(response);
@@ -160,7 +174,17 @@ public final class ResumableDownload {
                 into.expect(size, target.newHasher(size));
             }
             long end = isRange && boundsRanges ? endOfRange(response) : Long.MAX_VALUE;
-            receive(response.body(), into, end);
+            if (receive(response.body(), into, end)) {
+                response.close();
+                ranges.copy(rest(into), size, bytes -> {
+                    received += bytes.length;
+                    into.append(bytes, bytes.length);
+                    target.progress(into.length(), size);
+                });
+                if (into.length() != size) {
+                    return false;
+                }
+            }
             if (into.length() != into.size()) {
                 if (target.resume().offset() != into.length()) {
                     throw new PermanentFailureException(
@@ -183,13 +207,8 @@ public final class ResumableDownload {
         }
     }
 
-    /** Some servers ignore If-Range, and send a range of whatever version they have. */
-    private static boolean continues(HttpDownloadResponse range, Resume resume) {
-        return !range.isEncoded()
-                && (resume.validator.isEmpty()
-                        || range.validator().isEmpty()
-                        || resume.validator.equals(range.validator())
-                        || resume.validator.equals(range.header("Last-Modified")));
+    private Resume rest(HashingFileAppender into) throws IOException {
+        return new Resume(into.length(), target.resume().validator());
     }
 
     /** Deletes the partial file, so that the next attempt starts anew. */
@@ -219,9 +238,14 @@ public final class ResumableDownload {
         return range.matches() ? Long.parseLong(range.group(2)) + 1 : Long.MAX_VALUE;
     }
 
-    /** @param end the offset behind the body's last byte, if that is not the file's end */
-    private void receive(InputStream body, HashingFileAppender into, long end) throws IOException {
+    /**
+     * Returns true if it has stopped because several connections are to go on.
+     *
+     * @param end the offset behind the body's last byte, if that is not the file's end
+     */
+    private boolean receive(InputStream body, HashingFileAppender into, long end) throws IOException {
         var buffer = new byte[bytesPerSecond > 0 ? Math.clamp(bytesPerSecond / 20, 1, BUFFER_BYTES) : BUFFER_BYTES];
+        ranges.measureFrom(into.length());
         while (into.length() != into.size() && into.length() < end) {
             if (!copySome(body, buffer, into, end)) {
                 if (into.size() >= 0) {
@@ -232,8 +256,13 @@ public final class ResumableDownload {
             target.progress(into.length(), into.size());
             if (bytesPerSecond > 0) {
                 LockSupport.parkNanos((long) (1e9 * received / bytesPerSecond) - (System.nanoTime() - startNanos));
+            } else if (ranges.areDue(into.length(), into.size())
+                    && target.resume().offset() > 0
+                    && ranges.areOffered(rest(into), into.size())) {
+                return true;
             }
         }
+        return false;
     }
 
     /**
