@@ -44,7 +44,8 @@ final class RequestPacer {
     /** A window shows its effect a round trip later, and would swing if it made up for all of its error at once. */
     private static final double GAIN = 0.4;
 
-    /** In one round trip. A shaper lets a burst pass without delay, which faster growth would take for a faster line. */
+    /** In one round trip. A shaper lets a burst pass without delay, which faster growth would take for a faster line. A larger target
+     * bears more. It needs more too, since a source that seldom gets its processor gives few round trips. */
     private static final double MOST_GROWTH = 0.125;
 
     private static final double MOST_SHRINKING = 0.5;
@@ -117,14 +118,17 @@ final class RequestPacer {
         nextSample = (nextSample + 1) % SAMPLES;
         long wanted = Math.min(leastNanos, leastBeforeNanos) + targetNanos;
         lateSinceNanos = tookNanos <= wanted ? Long.MAX_VALUE : Math.min(lateSinceNanos, nowNanos);
-        // The answers behind a lost packet or a stall are all late, but come in one burst.
-        boolean isQueued = lateSinceNanos <= nowNanos - (targetNanos - TARGET_NANOS);
+        // The answers behind a lost packet, a stall or a source without a processor are all late, but come in one
+        // burst.
+        // Only a queue also delays what is requested after that.
+        boolean isQueued = lateSinceNanos <= nowNanos - Math.max(tookNanos, targetNanos - TARGET_NANOS);
+        if (tookNanos > wanted && !isQueued) {
+            return;
+        }
         delayNanos = Math.clamp(
-                tookNanos,
-                1,
-                Math.max(wanted, isQueued ? Arrays.stream(samples).min().orElseThrow() : 0));
-        double change =
-                Math.clamp(GAIN * ((double) wanted / delayNanos - 1), -MOST_SHRINKING, probes > 0 ? 0 : MOST_GROWTH);
+                tookNanos, 1, Math.max(wanted, Arrays.stream(samples).min().orElseThrow()));
+        double mostGrowth = probes > 0 ? 0 : Math.min(1, MOST_GROWTH * targetNanos / TARGET_NANOS);
+        double change = Math.clamp(GAIN * ((double) wanted / delayNanos - 1), -MOST_SHRINKING, mostGrowth);
         window = Math.clamp(window + change * Math.min(bytes, window), LEAST_WINDOW, MOST_WINDOW);
     }
 

@@ -9,6 +9,7 @@ import java.util.DoubleSummaryStatistics;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongUnaryOperator;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +34,10 @@ class BackgroundDownloadTest {
     private long lineFreeNanos;
     private long diskFreeNanos;
     private long jitterNanos;
+
+    /** When the source gets the processor for a request that arrives at this time. */
+    private LongUnaryOperator senderRuns = nanos -> nanos;
+
     private final RandomGenerator noise = world.random("noise", 0);
     private final long[] lastArrivals = new long[2];
 
@@ -78,7 +83,7 @@ class BackgroundDownloadTest {
         private void carryOut(Effect effect) {
             if (effect instanceof Effect.Request(PeerKey source, long first, int count)) {
                 asked.add(source);
-                world.at(arrival(0, world.nowNanos(), 1), () -> send(first, count));
+                world.at(senderRuns.applyAsLong(arrival(0, world.nowNanos(), 1)), () -> send(first, count));
             } else if (effect instanceof Effect.Verify(var peer, int piece)) {
                 world.at(
                         Math.max(diskFreeNanos, world.nowNanos() + MILLI),
@@ -151,6 +156,34 @@ class BackgroundDownloadTest {
         new Downloader(Urgency.NOW);
         double beside = spare.share(20);
         assertTrue(beside < 0.15, beside + " of the line beside another");
+    }
+
+    /** As under a container's quota, or beside four busy threads. */
+    @ParameterizedTest
+    @CsvSource({"100,20", "100,5", "20,4", "500,100"})
+    void aSourceThatSeldomGetsTheProcessorIsNoFullLine(int periodMillis, int runsMillis) {
+        bytesPerNano = 1000e6 / 8e9;
+        oneWayNanos = MILLI / 5;
+        long period = periodMillis * MILLI;
+        senderRuns = nanos -> nanos % period < runsMillis * MILLI ? nanos : nanos - nanos % period + period;
+        var spare = new Downloader(Urgency.SPARE);
+        requireShortQueue(5);
+        double share = spare.share(10);
+        assertTrue(share > 0.8 * runsMillis / periodMillis, share + " of the line");
+    }
+
+    /** The source shares a fifth of a core with its own answers, so a request also waits for those. */
+    @Test
+    void aSourceThatAnswersOnAFifthOfACoreFillsItsTurns() {
+        bytesPerNano = 1000e6 / 8e9;
+        oneWayNanos = MILLI / 5;
+        long period = 100 * MILLI;
+        senderRuns = nanos -> {
+            long turn = nanos + noise.nextLong(2 * MILLI, 12 * MILLI);
+            return turn % period < period / 5 ? turn : turn - turn % period + period;
+        };
+        double share = new Downloader(Urgency.SPARE, Urgency.NOW).share(30);
+        assertTrue(share > 0.1 * 0.2, share + " of the line");
     }
 
     @Test
