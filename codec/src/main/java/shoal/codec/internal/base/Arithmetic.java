@@ -182,9 +182,9 @@ public record Arithmetic(
         return withNameEnding(share);
     }
 
-    /** For a node that has not told all of its arithmetic. The result equals that of no other node. */
-    public Arithmetic uniqueTo(NodeId node) {
-        return withNameEnding(", node " + node.toShortHex());
+    /** For a node that has not told all of its arithmetic. The result equals that of no other stage, even on that node. */
+    public Arithmetic uniqueTo(NodeId node, int stage) {
+        return withNameEnding(", node " + node.toShortHex() + " stage " + stage);
     }
 
     private Arithmetic withNameEnding(String mark) {

@@ -37,6 +37,7 @@ class ExactnessPropertyTest {
     private static final int LAYERS = MixedSwarm.LAYERS;
     private static final int LONG_CONTEXT = 512;
     private static final int MACHINES = 3;
+    private static final long[] TWO_STAGES_ON_AN_OLDER_GPU = {285_284_172, 285_284_913};
 
     private static ModelFile file;
     private static TensorSource model;
@@ -60,8 +61,9 @@ class ExactnessPropertyTest {
 
     /** A failure names its seed, and {@code -Dshoal.seed} begins there. */
     static LongStream seeds() {
-        return LongStream.iterate(Long.getLong("shoal.seed", 1), seed -> seed + 1)
+        LongStream drawn = LongStream.iterate(Long.getLong("shoal.seed", 1), seed -> seed + 1)
                 .limit(Boolean.getBoolean("shoal.deep") ? 1000 : 150);
+        return LongStream.concat(drawn, LongStream.of(TWO_STAGES_ON_AN_OLDER_GPU));
     }
 
     @ParameterizedTest

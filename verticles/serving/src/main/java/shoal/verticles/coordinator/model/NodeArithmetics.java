@@ -102,7 +102,7 @@ public final class NodeArithmetics {
         // It names its GPU, but not the layers that have found no room there.
         boolean mayBeSplit = !named.device().isEmpty() && !named.dependsOnBatch();
         if (told.cache() == null || mayHaveShortRope || mayBeSplit) {
-            named = named.uniqueTo(node);
+            named = named.uniqueTo(node, task.stage());
         }
         return new Result.TaskAccepted(
                 task.pipeline(),
