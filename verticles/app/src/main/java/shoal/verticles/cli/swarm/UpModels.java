@@ -96,13 +96,10 @@ final class UpModels {
         ModelList list = book.models().list();
         var staying = new ArrayList<ModelEntry>();
         for (ModelEntry entry : book.roster().members().size() > 1 ? list.listed() : List.<ModelEntry>of()) {
-            boolean isNamed = entry.state() == ModelEntry.State.NAMED;
             if (!(entry.files() instanceof ModelFiles earlier)
                     || SplitSet.fileNames(entry.file()).stream()
-                            .allMatch(part -> Files.exists(
-                                    isNamed
-                                            ? SeedLinks.place(settings.store(), part)
-                                            : book.models().pulledLinks().resolve(part)))) {
+                            .allMatch(part -> Files.exists(SeedLinks.place(settings.store(), part))
+                                    || Files.exists(book.models().pulledLinks().resolve(part)))) {
                 continue;
             }
             Path namesake = files.stream()
@@ -110,7 +107,7 @@ final class UpModels {
                             || ModelName.plain(seededName(file)).equals(ModelName.plain(entry.name())))
                     .findFirst()
                     .orElse(null);
-            if (namesake == null && isNamed) {
+            if (namesake == null && entry.state() == ModelEntry.State.NAMED) {
                 staying.add(entry.pulledAt(entry.stamp() + 1));
                 tell(entry.name()
                         + " stays in the swarm: its file is gone from here, so a member may have the last copy."
