@@ -39,6 +39,9 @@ final class ParallelRanges {
     private static final int MOST_RANGE_BYTES =
             Math.clamp(Runtime.getRuntime().maxMemory() / (6 * MOST_CONNECTIONS), LEAST_RANGE_BYTES, 4 << 20);
 
+    /** A server that takes one connection at a time keeps the probe waiting, and the first connection waits meanwhile. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+
     private static final int ATTEMPTS_PER_RANGE = 3;
     private static final long TELL_MILLIS = 200;
 
@@ -90,15 +93,20 @@ final class ParallelRanges {
     boolean areOffered(ResumableDownload.Resume from, long size) throws InterruptedIOException {
         trialRate = rate / 2;
         try {
-            read(new Version(from.validator(), size), from.offset(), 1);
+            read(new Version(from.validator(), size), from.offset(), 1, PROBE_TIMEOUT);
             return true;
         } catch (IOException refused) {
             if (Thread.currentThread().isInterrupted()) {
                 throw new InterruptedIOException("interrupted");
             }
-            connections = 1;
             return false;
         }
+    }
+
+    /** The network was gone, so earlier failures say nothing of the server. */
+    void forgetFailures() {
+        connections = MOST_CONNECTIONS;
+        trialRate = Double.MAX_VALUE;
     }
 
     /**
@@ -145,7 +153,7 @@ final class ParallelRanges {
         var range = new FutureTask<>(() -> {
             running.acquire();
             try {
-                return read(version, offset, count);
+                return readPatiently(version, offset, count);
             } finally {
                 running.release();
             }
@@ -176,25 +184,10 @@ final class ParallelRanges {
         }
     }
 
-    private byte[] read(Version version, long offset, int count) throws IOException {
-        var headers = new HashMap<String, String>();
-        String range = offset + "-" + (offset + count - 1);
-        headers.put("Range", "bytes=" + range);
-        if (!version.validator.isEmpty()) {
-            headers.put("If-Range", version.validator);
-        }
+    private byte[] readPatiently(Version version, long offset, int count) throws IOException {
         for (int attempt = 1; ; attempt++) {
-            try (HttpDownloadResponse response = remote.get(headers, timeout)) {
-                if (response.status() != 206
-                        || !response.header("Content-Range").equals("bytes " + range + "/" + version.size)
-                        || !response.continues(version.validator)) {
-                    throw new PermanentFailureException("the server gives no range of this file");
-                }
-                var bytes = new byte[count];
-                if (response.body().readNBytes(bytes, 0, count) < count) {
-                    throw new IOException("the connection ended early");
-                }
-                return bytes;
+            try {
+                return read(version, offset, count, timeout);
             } catch (HttpStatusException | PermanentFailureException refused) {
                 throw refused;
             } catch (IOException broken) {
@@ -202,6 +195,27 @@ final class ParallelRanges {
                     throw broken;
                 }
             }
+        }
+    }
+
+    private byte[] read(Version version, long offset, int count, Duration silence) throws IOException {
+        var headers = new HashMap<String, String>();
+        String range = offset + "-" + (offset + count - 1);
+        headers.put("Range", "bytes=" + range);
+        if (!version.validator.isEmpty()) {
+            headers.put("If-Range", version.validator);
+        }
+        try (HttpDownloadResponse response = remote.get(headers, silence)) {
+            if (response.status() != 206
+                    || !response.header("Content-Range").equals("bytes " + range + "/" + version.size)
+                    || !response.continues(version.validator)) {
+                throw new PermanentFailureException("the server gives no range of this file");
+            }
+            var bytes = new byte[count];
+            if (response.body().readNBytes(bytes, 0, count) < count) {
+                throw new IOException("the connection ended early");
+            }
+            return bytes;
         }
     }
 }

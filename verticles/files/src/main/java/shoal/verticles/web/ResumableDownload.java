@@ -134,6 +134,9 @@ public final class ResumableDownload {
                     } else if (received > before && ++wasted >= ATTEMPTS) {
                         throw failure; // The network is there, and brings the same bytes again and again.
                     }
+                    if (!(failure instanceof HttpStatusException)) {
+                        ranges.forgetFailures();
+                    }
                     retries.awaitNext(failure);
                 }
             }
@@ -257,6 +260,7 @@ public final class ResumableDownload {
             if (bytesPerSecond > 0) {
                 LockSupport.parkNanos((long) (1e9 * received / bytesPerSecond) - (System.nanoTime() - startNanos));
             } else if (ranges.areDue(into.length(), into.size())
+                    && address.getRawQuery() == null // A signature may expire, which only the open stream outlives.
                     && target.resume().offset() > 0
                     && ranges.areOffered(rest(into), into.size())) {
                 return true;

@@ -44,6 +44,7 @@ final class ParallelRangesTest {
     @TempDir
     private Path directory;
 
+    private String path = "/f";
     private int gain = 10;
     private long cancelledAt = Long.MAX_VALUE;
     private long nanos;
@@ -111,7 +112,7 @@ final class ParallelRangesTest {
         };
         var client = new HttpDownloadClient(Map.of(), BearerTokens.NONE);
         long travelled = new ResumableDownload(
-                        client, URI.create(server.endpoint() + "/f"), Duration.ofSeconds(30), 0, target, () -> nanos)
+                        client, URI.create(server.endpoint() + path), Duration.ofSeconds(30), 0, target, () -> nanos)
                 .run(new RetryPolicy(ResumableDownload.ATTEMPTS, pauses::add, _ -> {}));
         assertArrayEquals(FILE, Files.readAllBytes(target.partial()));
         assertArrayEquals(FILE, hashed.toByteArray());
@@ -148,6 +149,14 @@ final class ParallelRangesTest {
         serve(exchange -> LocalHub.beginning(exchange, FILE, FILE.length));
         assertEquals(FILE.length, download());
         assertEquals(List.of(1L, 1), List.of(streams(), ranges.get()));
+    }
+
+    @Test
+    void aSignedAddressKeepsItsFirstConnection() throws IOException {
+        path = "/f?Expires=600";
+        serve(_ -> false);
+        assertEquals(FILE.length, download());
+        assertEquals(1, server.requests.size());
     }
 
     @Test
