@@ -91,6 +91,8 @@ final class BatchSender {
             if (connection == null && QuicheConnection.of(channel) instanceof QuicheConnection established) {
                 connection = established;
                 info = new QuicheConnection.SendInfo();
+            }
+            if (connection != null && remote == null) {
                 follow((InetSocketAddress) channel.remoteSocketAddress());
             }
             boolean hasMore = true;
@@ -137,7 +139,7 @@ final class BatchSender {
                 if (!to.equals(remote)) {
                     ByteBuf copy = NatDatagramCodec.allocate(size).writeBytes(bytes, bytes.writerIndex() + head, size);
                     stray = new DatagramPacket(copy, to);
-                    follow(null); // The peer has moved, which Netty handles.
+                    follow(null); // The peer has moved, and Netty sends the rest of this turn.
                 } else if (size > 0 && size <= target.mostBytes) {
                     bytes.setBytes(bytes.writerIndex(), target.head);
                     runs.add(head + size);

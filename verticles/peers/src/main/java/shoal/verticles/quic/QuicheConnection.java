@@ -5,12 +5,12 @@ import io.netty.channel.ChannelHandler;
 import io.netty.handler.codec.quic.QuicChannel;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
@@ -47,17 +47,17 @@ final class QuicheConnection {
                 Class<?> codec = type("QuicheQuicCodec");
                 return new Netty(
                         codec,
-                        method(codec, "getChannel"),
+                        method(codec, "getChannel", Object.class, Object.class, Object.class),
                         erased(MethodHandles.lookup().unreflectGetter(field(type("QuicheQuicChannel"), "connection"))),
-                        method(own, "isFreed"),
-                        method(own, "address"),
-                        method(own, "nextRecvInfo"),
-                        method(quiche, "quiche_conn_recv"),
-                        method(quiche, "quiche_conn_send"),
-                        method(quiche, "quiche_conn_max_send_udp_payload_size"),
-                        method(quiche, "memoryAddress"),
-                        method(quiche, "memoryAddressWithPosition"),
-                        method(type("QuicheSendInfo"), "getToAddress"),
+                        method(own, "isFreed", boolean.class, Object.class),
+                        method(own, "address", long.class, Object.class),
+                        method(own, "nextRecvInfo", Object.class, Object.class),
+                        method(quiche, "quiche_conn_recv", int.class, long.class, long.class, int.class, long.class),
+                        method(quiche, "quiche_conn_send", int.class, long.class, long.class, int.class, long.class),
+                        method(quiche, "quiche_conn_max_send_udp_payload_size", int.class, long.class),
+                        method(quiche, "memoryAddress", long.class, Object.class, int.class, int.class),
+                        method(quiche, "memoryAddressWithPosition", long.class, Object.class),
+                        method(type("QuicheSendInfo"), "getToAddress", Object.class, Object.class),
                         field(quiche, "SIZEOF_QUICHE_SEND_INFO").getInt(null),
                         field(quiche, "QUICHE_SEND_INFO_OFFSETOF_TO").getInt(null));
             } catch (ReflectiveOperationException | RuntimeException otherVersion) {
@@ -78,13 +78,18 @@ final class QuicheConnection {
             return field;
         }
 
-        private static MethodHandle method(Class<?> owner, String name) throws ReflectiveOperationException {
-            Method method = Arrays.stream(owner.getDeclaredMethods())
-                    .filter(each -> each.getName().equals(name))
-                    .findFirst()
-                    .orElseThrow(() -> new NoSuchMethodException(name));
-            method.setAccessible(true);
-            return erased(MethodHandles.lookup().unreflect(method));
+        /** @param parameters with the receiver, and with Object for each reference */
+        private static MethodHandle method(Class<?> owner, String name, Class<?> result, Class<?>... parameters)
+                throws ReflectiveOperationException {
+            for (Method method : owner.getDeclaredMethods()) {
+                if (method.getName().equals(name) && method.trySetAccessible()) {
+                    MethodHandle handle = erased(MethodHandles.lookup().unreflect(method));
+                    if (handle.type().equals(MethodType.methodType(result, parameters))) {
+                        return handle;
+                    }
+                }
+            }
+            throw new NoSuchMethodException(name);
         }
 
         private static MethodHandle erased(MethodHandle handle) {

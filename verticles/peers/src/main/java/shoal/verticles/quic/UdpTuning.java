@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tunes what Vert.x does not let its users set: the size of datagrams, how many go together, when they are flushed, and the socket's
- * buffers. The size of datagrams is the one big lever on CPU per byte. Subclasses of Vert.x's own, internal, classes.
+ * buffers. Subclasses of Vert.x's own, internal, classes.
  */
 final class UdpTuning {
     /** Fits the loopback interface's packets with room; nothing else is known to carry it. */
