@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
 
 /**
  * A torrent client as the source, and Shoal or libtorrent as the receiver of the same torrent. Its pieces have 4 MiB, with which
@@ -54,7 +55,7 @@ record FromClient(Source source, @Nullable Path shoal) implements Rival {
     }
 
     @Override
-    public List<String> server(Path file, Path work, int port) throws IOException {
+    public List<String> server(Path file, Path work, Endpoint server) throws IOException {
         String python = Objects.requireNonNull(Rivals.Libtorrent.python());
         String script = Rivals.Libtorrent.script(work).toString();
         String torrent = work.resolve("it.torrent").toString();
@@ -67,7 +68,7 @@ record FromClient(Source source, @Nullable Path shoal) implements Rival {
                     torrent,
                     String.valueOf(PIECE_BYTES),
                     "no",
-                    String.valueOf(port),
+                    server.toString(),
                     source.version);
         }
         if (!Rivals.runs(
@@ -78,8 +79,8 @@ record FromClient(Source source, @Nullable Path shoal) implements Rival {
                 "aria2c",
                 "-q",
                 "--no-conf",
-                "--interface=127.0.0.1",
-                "--listen-port=" + port,
+                "--interface=" + server.host(),
+                "--listen-port=" + server.port(),
                 "--enable-dht=false",
                 "--enable-dht6=false",
                 "--enable-peer-exchange=false",
@@ -96,15 +97,15 @@ record FromClient(Source source, @Nullable Path shoal) implements Rival {
     }
 
     @Override
-    public List<String> receiver(Path file, Path work, int port, String ready, Path out) throws IOException {
+    public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) throws IOException {
         return shoal == null
-                ? new Rivals.Libtorrent(false, PIECE_BYTES).receiver(file, work, port, ready, out)
+                ? new Rivals.Libtorrent(false, PIECE_BYTES).receiver(file, work, server, ready, out)
                 : List.of(
                         shoal.toString(),
                         "fetch",
                         work.resolve("it.torrent").toString(),
                         "--peer",
-                        "127.0.0.1:" + port,
+                        server.toString(),
                         "--out",
                         out.toString(),
                         "--json");

@@ -15,6 +15,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Shoal's two ways to download over HTTPS, through the launcher, from the nginx that curl downloads from. */
@@ -51,16 +52,15 @@ final class HttpsSides {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) {
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) {
             return List.of(
-                    "env", trust(work), program.toString(), "fetch", Rivals.url(file, port), "--out", out.toString());
+                    "env", trust(work), program.toString(), "fetch", Rivals.url(file, server), "--out", out.toString());
         }
     }
 
     /** nginx serves the hub's answers as static files; the receiver starts with an empty cache. */
-    private record Hub(Path program) implements Side {
+    record Hub(Path program) implements Side {
         private static final String REPOSITORY = "bench/model";
-        private static final String COMMIT = "1".repeat(40);
 
         @Override
         public String name() {
@@ -68,11 +68,18 @@ final class HttpsSides {
         }
 
         @Override
-        public List<String> server(Path file, Path work, int port) throws IOException, InterruptedException {
+        public List<String> server(Path file, Path work, Endpoint server) throws IOException, InterruptedException {
+            return Rivals.nginx(publish(file, work), work, server, 0);
+        }
+
+        /** Returns the folder to serve. Each version of the file has a commit of its own. */
+        static Path publish(Path file, Path work) throws IOException {
+            String hash = sha256(file);
+            String commit = hash.substring(0, 40);
             Path root = work.resolve("hub");
             Path api = root.resolve("api/models/" + REPOSITORY);
             Files.writeString(
-                    Files.createDirectories(api.resolve("revision")).resolve("main"), "{\"sha\":\"" + COMMIT + "\"}");
+                    Files.createDirectories(api.resolve("revision")).resolve("main"), "{\"sha\":\"" + commit + "\"}");
             Map<String, Object> entry = Map.of(
                     "type",
                     "file",
@@ -81,14 +88,14 @@ final class HttpsSides {
                     "size",
                     Files.size(file),
                     "oid",
-                    COMMIT,
+                    commit,
                     "lfs",
-                    Map.of("oid", sha256(file)));
+                    Map.of("oid", hash));
             JsonMapper.shared()
-                    .writeValue(Files.createDirectories(api.resolve("tree")).resolve(COMMIT), List.of(entry));
-            Path files = Files.createDirectories(root.resolve(REPOSITORY + "/resolve/" + COMMIT));
-            Files.createSymbolicLink(files.resolve("model.gguf"), file);
-            return Rivals.nginx(root, work, port);
+                    .writeValue(Files.createDirectories(api.resolve("tree")).resolve(commit), List.of(entry));
+            Path files = Files.createDirectories(root.resolve(REPOSITORY + "/resolve/" + commit));
+            Files.createSymbolicLink(files.resolve("model.gguf"), file.toAbsolutePath());
+            return root;
         }
 
         private static String sha256(Path file) throws IOException {
@@ -101,11 +108,11 @@ final class HttpsSides {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) {
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) {
             return List.of(
                     "env",
                     trust(work),
-                    "HF_ENDPOINT=https://127.0.0.1:" + port,
+                    "HF_ENDPOINT=https://" + server,
                     "HF_HUB_CACHE=" + out,
                     "HF_HUB_OFFLINE=0",
                     "HF_HUB_DISABLE_IMPLICIT_TOKEN=1",

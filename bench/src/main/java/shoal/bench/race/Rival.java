@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
 
 /** One way to bring a file from one process to others on this machine. */
 interface Rival {
@@ -13,7 +14,7 @@ interface Rival {
     @Nullable String whyMissing();
 
     /** Makes ready and says what hands the file out; a line that begins with {@link #readySign} tells that it does. */
-    List<String> server(Path file, Path work, int port) throws IOException, InterruptedException;
+    List<String> server(Path file, Path work, Endpoint server) throws IOException, InterruptedException;
 
     /** How the server's first line of output begins; null if it says nothing and its TCP port tells. */
     @Nullable String readySign();
@@ -24,7 +25,7 @@ interface Rival {
      * @param ready the server's line, empty if there is none
      * @param out a new directory
      */
-    List<String> receiver(Path file, Path work, int port, String ready, Path out) throws IOException;
+    List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) throws IOException;
 
     /**
      * Bytes of the file that the server sent, counted by itself; null if it does not tell. Asked when it has ended.

@@ -12,6 +12,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Endpoint;
 
 /** Shoal, and those it is compared with. All but Shoal take part where they are installed. */
 final class Rivals {
@@ -72,12 +73,14 @@ final class Rivals {
         }
 
         @Override
-        public List<String> server(Path file, Path work, int port) {
+        public List<String> server(Path file, Path work, Endpoint server) {
             return List.of(
                     program.toString(),
                     "seed",
                     file.toString(),
                     "--json",
+                    "--listen-addr",
+                    server.host(),
                     "--store",
                     work.resolve("store").toString());
         }
@@ -88,13 +91,13 @@ final class Rivals {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) {
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) {
             return List.of(
                     program.toString(),
                     "fetch",
                     first(HASH, ready),
                     "--from",
-                    "127.0.0.1:" + first(PORT, ready),
+                    server.host() + ":" + first(PORT, ready),
                     "--out",
                     out.toString(),
                     "--json");
@@ -141,7 +144,7 @@ final class Rivals {
         }
 
         @Override
-        public List<String> server(Path file, Path work, int port) throws IOException {
+        public List<String> server(Path file, Path work, Endpoint server) throws IOException {
             Path script = script(work);
             return List.of(
                     Objects.requireNonNull(python()),
@@ -151,7 +154,7 @@ final class Rivals {
                     work.resolve("it.torrent").toString(),
                     String.valueOf(pieceBytes),
                     encrypted ? "yes" : "no",
-                    String.valueOf(port));
+                    server.toString());
         }
 
         static Path script(Path work) throws IOException {
@@ -168,7 +171,7 @@ final class Rivals {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) throws IOException {
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) throws IOException {
             return List.of(
                     Objects.requireNonNull(python()),
                     work.resolve("libtorrent_side.py").toString(),
@@ -176,7 +179,7 @@ final class Rivals {
                     work.resolve("it.torrent").toString(),
                     out.toString(),
                     encrypted ? "yes" : "no",
-                    String.valueOf(port));
+                    server.toString());
         }
 
         @Override
@@ -204,8 +207,9 @@ final class Rivals {
     private static final Pattern NGINX_SENT = Pattern.compile("^(\\d+)$");
     private static final Pattern RSYNC_SENT = Pattern.compile("sent (\\d+) bytes");
 
-    /** nginx with TLS; also for {@link Aria2}. */
-    static List<String> nginx(Path root, Path work, int port) throws IOException, InterruptedException {
+    /** nginx with TLS; also for {@link Aria2}. @param bytesPerSecond of each connection; 0 for no limit */
+    static List<String> nginx(Path root, Path work, Endpoint server, long bytesPerSecond)
+            throws IOException, InterruptedException {
         Path key = work.resolve("key.pem");
         Path certificate = work.resolve(CERTIFICATE);
         if (!runs(
@@ -222,7 +226,7 @@ final class Rivals {
                 "-subj",
                 "/CN=localhost",
                 "-addext",
-                "subjectAltName=IP:127.0.0.1",
+                "subjectAltName=IP:" + server.host(),
                 "-keyout",
                 key.toString(),
                 "-out",
@@ -230,25 +234,26 @@ final class Rivals {
             throw new IOException("openssl makes no certificate");
         }
         Path settings = work.resolve("nginx.conf");
-        Files.writeString(settings, String.format(Locale.ROOT, """
+        Files.writeString(
+                settings, String.format(Locale.ROOT, """
                         daemon off; master_process off; pid %1$s/nginx.pid; error_log %1$s/nginx.log;
                         events { worker_connections 64; }
                         http { log_format sent '$body_bytes_sent'; access_log %1$s/sent.log sent; sendfile on; client_body_temp_path %1$s; proxy_temp_path %1$s; fastcgi_temp_path %1$s;
                           uwsgi_temp_path %1$s; scgi_temp_path %1$s;
-                          server { listen 127.0.0.1:%2$d ssl; ssl_certificate %3$s; ssl_certificate_key %4$s; root %5$s; } }
-                        """, work, port, certificate, key, root));
+                          server { listen %2$s ssl; limit_rate %6$d; ssl_certificate %3$s; ssl_certificate_key %4$s; root %5$s; } }
+                        """, work, server, certificate, key, root, bytesPerSecond));
         return List.of("nginx", "-p", work.toString(), "-c", settings.toString());
     }
 
-    static String url(Path file, int port) {
-        return "https://127.0.0.1:" + port + "/" + file.getFileName();
+    static String url(Path file, Endpoint server) {
+        return "https://" + server + "/" + file.getFileName();
     }
 
     /** Whose other side is nginx over TLS. */
     interface FromNginx extends Rival {
         @Override
-        default List<String> server(Path file, Path work, int port) throws IOException, InterruptedException {
-            return nginx(Objects.requireNonNull(file.getParent()), work, port);
+        default List<String> server(Path file, Path work, Endpoint server) throws IOException, InterruptedException {
+            return nginx(Objects.requireNonNull(file.getParent()), work, server, 0);
         }
 
         @Override
@@ -276,14 +281,14 @@ final class Rivals {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) {
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) {
             return List.of(
                     "sh",
                     "-c",
                     "curl -sSk -o \"$1\" \"$2\" && sha256sum \"$1\"",
                     "sh",
                     out.resolve("it").toString(),
-                    url(file, port));
+                    url(file, server));
         }
     }
 
@@ -301,7 +306,7 @@ final class Rivals {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) {
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) {
             return List.of(
                     "sh",
                     "-c",
@@ -309,7 +314,7 @@ final class Rivals {
                             + " && sha256sum \"$1/it\"",
                     "sh",
                     out.toString(),
-                    url(file, port));
+                    url(file, server));
         }
     }
 
@@ -326,7 +331,7 @@ final class Rivals {
         }
 
         @Override
-        public List<String> server(Path file, Path work, int port) throws IOException {
+        public List<String> server(Path file, Path work, Endpoint server) throws IOException {
             Path settings = work.resolve("rsyncd.conf");
             Files.writeString(
                     settings,
@@ -336,8 +341,8 @@ final class Rivals {
                     "rsync",
                     "--daemon",
                     "--no-detach",
-                    "--address=127.0.0.1",
-                    "--port=" + port,
+                    "--address=" + server.host(),
+                    "--port=" + server.port(),
                     "--config=" + settings,
                     "--log-file=" + work.resolve("rsync.log"));
         }
@@ -353,9 +358,8 @@ final class Rivals {
         }
 
         @Override
-        public List<String> receiver(Path file, Path work, int port, String ready, Path out) {
-            return List.of(
-                    "rsync", "-W", "rsync://127.0.0.1:" + port + "/files/" + file.getFileName(), out.toString() + "/");
+        public List<String> receiver(Path file, Path work, Endpoint server, String ready, Path out) {
+            return List.of("rsync", "-W", "rsync://" + server + "/files/" + file.getFileName(), out.toString() + "/");
         }
     }
 }

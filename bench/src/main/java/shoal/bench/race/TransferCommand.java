@@ -2,10 +2,6 @@ package shoal.bench.race;
 
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -13,10 +9,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -27,9 +25,14 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.FatJar;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
+import shoal.bridge.make.FileType;
+import shoal.bridge.make.RandomModel;
+import shoal.bridge.make.Recipe;
+import shoal.codec.base.Endpoint;
+import shoal.verticles.lab.Switch;
 
 /**
- * A file from one process to others over loopback, until it is whole, verified and on disk at each; the same for each rival that
+ * A file from one process to others over a {@link TransferLink}, until it is whole, verified and on disk at each; the same for each rival that
  * is installed, in turn. Every receiver is a new process, and its start counts.
  */
 @Command(
@@ -40,6 +43,9 @@ public final class TransferCommand extends BenchCommand {
     private static final double GIB = 1 << 30;
     /** What a process of ours may have beyond the page cache. */
     private static final double MEMORY_BYTES = 300e6;
+
+    private static final double LEAST_BYTES_PER_SECOND = 10e6;
+
     /** Between two looks at the memory of the running processes. */
     private static final long LOOK_MILLIS = 100;
 
@@ -110,7 +116,12 @@ public final class TransferCommand extends BenchCommand {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> cleanUp(work))); // also when it is interrupted
         var report = new Report("transfer", Machine.described());
         report.setting("rounds", rounds).setting("receivers", "new processes; their start counts");
-        try {
+        Optional<String> noCables = Switch.whyNot();
+        noCables.ifPresent(
+                why -> report.note("these ran on loopback, whose packets are larger than a cable's, since " + why));
+        try (TransferLink link =
+                noCables.isEmpty() ? TransferLink.cables(Collections.max(leechers)) : TransferLink.loopback()) {
+            report.setting("link", link.isCable() ? TransferLink.MBIT + " Mbit/s, packets of 1,500 bytes" : "loopback");
             List<Rival> found = new ArrayList<>();
             Path shoal = jar.resolveSibling("shoal");
             for (Rival rival : Stream.concat(Rivals.all(shoal).stream(), FromClient.all(shoal).stream())
@@ -131,9 +142,15 @@ public final class TransferCommand extends BenchCommand {
                 make(file, (long) size << 20, 20_261);
                 HttpsSides.markAsGguf(file);
                 for (int count : leechers) {
-                    race(report, found, taken, file, work, size, count);
+                    race(report, link, found, taken, file, work, size, count);
                 }
                 Files.delete(file);
+            }
+            if (link.isCable() && found.contains(new Rivals.Curl())) {
+                progress("a pull from the hub, and an update");
+                Path model = work.resolve("model.gguf");
+                RandomModel.write(Recipe.of("qwen3-0.6b"), FileType.Q8_0, false, 1, model, _ -> {});
+                new HubPulls(link, shoal, Files.createDirectories(work.resolve("pulls"))).measure(report, model);
             }
             if (warm) {
                 progress("64 MiB between warm processes");
@@ -145,7 +162,15 @@ public final class TransferCommand extends BenchCommand {
         return report;
     }
 
-    private void race(Report report, List<Rival> rivals, TakenMemory taken, Path file, Path work, int size, int count)
+    private void race(
+            Report report,
+            TransferLink link,
+            List<Rival> rivals,
+            TakenMemory taken,
+            Path file,
+            Path work,
+            int size,
+            int count)
             throws IOException, InterruptedException {
         var best = new LinkedHashMap<Rival, Outcome>();
         for (int round = 0; round < rounds; round++) {
@@ -156,7 +181,7 @@ public final class TransferCommand extends BenchCommand {
                 progress(size + " MiB to " + count + ", round " + (round + 1) + ": " + rival.name());
                 taken.takeBeside(file);
                 try {
-                    Outcome outcome = run(rival, file, Files.createDirectories(work.resolve("side")), count);
+                    Outcome outcome = run(link, rival, file, Files.createDirectories(work.resolve("side")), count);
                     best.merge(rival, outcome, (a, b) -> a.seconds <= b.seconds ? a : b);
                 } catch (IOException | IllegalStateException failure) {
                     String line = rival.name() + " failed: " + failure.getMessage();
@@ -234,9 +259,10 @@ public final class TransferCommand extends BenchCommand {
         return uploadedBytes == null ? "-" : uploadedBytes / bytes;
     }
 
-    private static Outcome run(Rival rival, Path file, Path work, int count) throws IOException, InterruptedException {
-        int port = freePort();
-        Process server = new ProcessBuilder(rival.server(file, work, port))
+    private static Outcome run(TransferLink link, Rival rival, Path file, Path work, int count)
+            throws IOException, InterruptedException {
+        Endpoint address = link.freeAddress();
+        Process server = new ProcessBuilder(link.onServer(rival.server(file, work, address)))
                 .redirectError(work.resolve("server.log").toFile())
                 .start();
         var receivers = new ArrayList<Process>();
@@ -244,7 +270,7 @@ public final class TransferCommand extends BenchCommand {
             String sign = rival.readySign();
             String ready = "";
             if (sign == null) {
-                awaitPort(server, port);
+                link.await(server, address);
             } else {
                 ready = awaitLine(server, sign);
             }
@@ -255,8 +281,8 @@ public final class TransferCommand extends BenchCommand {
                 var command =
                         new ArrayList<>(List.of("sh", "-c", "\"$@\" >\"$0.log\" 2>&1; code=$?; times; exit $code"));
                 command.add(out.toString());
-                command.addAll(rival.receiver(file, work, port, ready, out));
-                commands.add(command);
+                command.addAll(rival.receiver(file, work, address, ready, out));
+                commands.add(link.onReceiver(i, command));
             }
             double serverBefore = cpuSeconds(server.pid());
             long start = System.nanoTime();
@@ -269,6 +295,9 @@ public final class TransferCommand extends BenchCommand {
             long serverAnon = 0;
             for (Process receiver : receivers) {
                 while (!receiver.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS)) {
+                    if ((System.nanoTime() - start) / 1e9 > 30 + count * Files.size(file) / LEAST_BYTES_PER_SECOND) {
+                        throw new IllegalStateException("the transfer has stalled");
+                    }
                     for (Process each : receivers) {
                         anon = Math.max(anon, anonymousBytesBelow(each.pid()));
                     }
@@ -354,27 +383,6 @@ public final class TransferCommand extends BenchCommand {
                 throw new IllegalStateException("what arrived differs at byte " + differs);
             }
         }
-    }
-
-    private static int freePort() throws IOException {
-        try (var socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
-        }
-    }
-
-    private static void awaitPort(Process server, int port) throws IOException, InterruptedException {
-        for (int i = 0; i < 500; i++) {
-            if (server.waitFor(20, TimeUnit.MILLISECONDS)) {
-                throw new IllegalStateException("the server ended with code " + server.exitValue());
-            }
-            try (var socket = new Socket()) {
-                socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 100);
-                return;
-            } catch (IOException notYet) {
-                // tried again
-            }
-        }
-        throw new IllegalStateException("nothing listens on port " + port + " after 10 s");
     }
 
     private static String awaitLine(Process server, String sign) throws IOException {

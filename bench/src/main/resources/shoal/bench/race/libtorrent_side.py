@@ -1,7 +1,7 @@
 # One side of a transfer by libtorrent's Python binding, for ./shoal bench transfer.
-#   libtorrent_side.py seed FILE TORRENT PIECE_BYTES ENCRYPTED PORT   makes a v2 torrent, seeds it, prints "ready <info-hash>",
+#   libtorrent_side.py seed FILE TORRENT PIECE_BYTES ENCRYPTED SERVER makes a v2 torrent, seeds it, prints "ready <info-hash>",
 #                                                                     and when it is ended "uploaded <bytes>"
-#   libtorrent_side.py fetch TORRENT OUT ENCRYPTED PORT               fetches it from 127.0.0.1:PORT, ends when all is verified
+#   libtorrent_side.py fetch TORRENT OUT ENCRYPTED SERVER             fetches it from SERVER (HOST:PORT), ends when all is verified
 #   libtorrent_side.py make FILE TORRENT PIECE_BYTES                  only makes it, prints its v2 info-hash
 # seed and make take "v1" or "hybrid" as a last word, for a torrent of that version.
 import os
@@ -58,9 +58,9 @@ def main():
     if sys.argv[1] == "make":
         print(make(sys.argv[2], sys.argv[3], int(sys.argv[4]), *sys.argv[5:]).info_hashes().v2)
     elif sys.argv[1] == "seed":
-        path, torrent, piece_bytes, encrypted, port = sys.argv[2:7]
+        path, torrent, piece_bytes, encrypted, server = sys.argv[2:7]
         info = make(path, torrent, int(piece_bytes), *sys.argv[7:])
-        running = session(encrypted == "yes", "127.0.0.1:" + port)
+        running = session(encrypted == "yes", server)
         handle = running.add_torrent(
             {"ti": info, "save_path": os.path.dirname(path), "flags": lt.torrent_flags.seed_mode}
         )
@@ -71,11 +71,13 @@ def main():
             time.sleep(0.05)
         print("uploaded", handle.status().total_payload_upload, flush=True)
     else:
-        torrent, out, encrypted, port = sys.argv[2:6]
-        running = session(encrypted == "yes", "127.0.0.1:0")
+        torrent, out, encrypted, server = sys.argv[2:6]
+        host, port = server.split(":")
+        running = session(encrypted == "yes", "127.0.0.1:0" if host == "127.0.0.1" else "0.0.0.0:0")
         handle = running.add_torrent({"ti": lt.torrent_info(torrent), "save_path": out})
-        handle.connect_peer(("127.0.0.1", int(port)))
         while not handle.status().is_seeding:
+            if handle.status().num_peers == 0:  # also after a connection that came too early
+                handle.connect_peer((host, int(port)))
             if handle.status().errc.value() != 0:
                 sys.exit(handle.status().errc.message())
             time.sleep(0.02)
