@@ -66,7 +66,7 @@ final class EarlierMachinesIT {
         assertEquals("oh\ufffdiqnfN a\ufffdoh", text(ask(PULLED, "Once upon a time number 0", 8, ANNS_KEY)));
         assertEquals("il\ufffdit\ufffd3\ufffdv\u0001", text(ask("keeper", "Once upon a time number 0", 8, ANNS_KEY)));
         String members = command("members");
-        assertTrue(members.matches("(?s).*laptop +8c3ca9ed +standby, admin, copy 0 % .*"), members);
+        assertTrue(members.matches("(?s).*laptop +8c3ca9ed +standby, admin +offline .*"), members);
         String people = command("people");
         assertTrue(people.matches("(?s).*Ann +chat .*phone.*") && !people.contains("never"), people);
     }
