@@ -11,6 +11,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import shoal.bench.report.Report;
 import shoal.codec.base.Endpoint;
@@ -45,8 +46,13 @@ final class HubPulls {
         Pull first = pull(model, "first");
         Path updated = withOtherTemplate(model, work.resolve("updated.gguf"));
         Pull update = pull(updated, "update");
-        report.row("from the hub", "a model", "MB", first.bytes / 1e6, "seconds", first.seconds);
-        report.row("from the hub", "its update of the template", "MB", update.bytes / 1e6, "seconds", update.seconds);
+        report.note(String.format(
+                Locale.ROOT,
+                "the pull has downloaded %.1f MB in %.1f s, and the update of its template %.1f MB in %.1f s",
+                first.bytes / 1e6,
+                first.seconds,
+                update.bytes / 1e6,
+                update.seconds));
         report.ratio(
                 "a pull over a line of " + MBIT + " Mbit/s, of which each connection gets a tenth",
                 Files.size(model) / first.seconds / LINE_BYTES_PER_SECOND,

@@ -188,7 +188,7 @@ final class Rivals {
         }
     }
 
-    /** The sum of the numbers that a pattern finds in a log. */
+    /** The sum of the numbers that a pattern finds in a log; null if it finds none. */
     private static @Nullable Long sum(Path log, Pattern number) throws IOException {
         if (!Files.exists(log)) {
             return null;
@@ -196,8 +196,9 @@ final class Rivals {
         try (Stream<String> lines = Files.lines(log)) {
             return lines.map(number::matcher)
                     .filter(Matcher::find)
-                    .mapToLong(matcher -> Long.parseLong(matcher.group(1)))
-                    .sum();
+                    .map(matcher -> Long.valueOf(matcher.group(1)))
+                    .reduce(Long::sum)
+                    .orElse(null);
         }
     }
 

@@ -72,8 +72,11 @@ public final class TransferCommand extends BenchCommand {
             description = "The best counts; default ${DEFAULT-VALUE}.")
     private int rounds;
 
-    @Option(names = "--only", paramLabel = "TEXT", description = "Only rivals whose name contains this, and Shoal.")
-    private String only = "";
+    @Option(
+            names = "--only",
+            paramLabel = "TEXT",
+            description = "Only rivals whose name contains this, and Shoal. May be repeated.")
+    private List<String> only = new ArrayList<>();
 
     @Option(
             names = "--no-warm",
@@ -129,7 +132,9 @@ public final class TransferCommand extends BenchCommand {
                 String why = rival.whyMissing();
                 if (why != null) {
                     report.note(rival.name() + ": " + why);
-                } else if (rival instanceof Rivals.Shoal || rival.name().contains(only)) {
+                } else if (rival instanceof Rivals.Shoal
+                        || only.isEmpty()
+                        || only.stream().anyMatch(rival.name()::contains)) {
                     found.add(rival);
                 }
             }

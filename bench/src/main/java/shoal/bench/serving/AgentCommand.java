@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -128,7 +129,7 @@ public final class AgentCommand extends BenchCommand {
     private Replay onTwo(Report report, AgentTrace trace, Path scratch) throws IOException, InterruptedException {
         try (var desk = machine(scratch.resolve("desk"), "up", model.toString())) {
             desk.firstAnswer(DailyServer.prompt(0), 2);
-            try (var _ = machine(scratch.resolve("laptop"), "join", desk.invitation())) {
+            try (var laptop = machine(scratch.resolve("laptop"), "join", desk.invitation())) {
                 desk.await(
                         "/v1/shoal/nodes",
                         page -> page.path("nodes")
@@ -136,7 +137,7 @@ public final class AgentCommand extends BenchCommand {
                                         .filter(node -> !node.path("layers").isEmpty())
                                         .count()
                                 == 2);
-                return replay(report, trace, "two machines", desk);
+                return replay(report, trace, "two machines", desk, laptop);
             }
         }
     }
@@ -152,13 +153,17 @@ public final class AgentCommand extends BenchCommand {
         return body;
     }
 
-    private Replay replay(Report report, AgentTrace trace, String side, DailyServer server)
+    private Replay replay(Report report, AgentTrace trace, String side, DailyServer server, DailyServer... helpers)
             throws IOException, InterruptedException {
         server.firstAnswer(DailyServer.prompt(1), 2);
         ObjectNode greeting = body(trace, 32);
         greeting.putArray("messages").addObject().put("role", "user").put("content", "Hello");
         server.chat(greeting); // Ollama loads the model anew for these options.
         var prompts = new AgentPrompts(trace);
+        List<ProcessHandle> processes = Stream.concat(Stream.of(server), Stream.of(helpers))
+                .flatMap(each -> each.family().stream())
+                .toList();
+        var spent = ComputeTime.Spent.by(processes);
         long begun = System.nanoTime();
         List<DailyServer.Reply> replies = trace.replay(request -> {
             long sent = System.nanoTime();
@@ -202,6 +207,10 @@ public final class AgentCommand extends BenchCommand {
                 "answers, tokens",
                         replies.stream().mapToInt(DailyServer.Reply::tokens).sum(),
                 "answers, tokens/s", replay.answerRate(),
+                "event loops, % of computing",
+                        side.equals(OLLAMA)
+                                ? "-"
+                                : ComputeTime.Spent.by(processes).percentSince(spent),
                 "all, s", replay.seconds());
         return replay;
     }

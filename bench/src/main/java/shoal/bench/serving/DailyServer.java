@@ -336,7 +336,7 @@ final class DailyServer implements AutoCloseable {
     }
 
     /** Ollama computes in a child. */
-    private List<ProcessHandle> family() {
+    List<ProcessHandle> family() {
         return Stream.concat(Stream.of(run.process.toHandle()), run.process.descendants())
                 .toList();
     }

@@ -147,7 +147,15 @@ final class HomeEvening {
         }
         if (rests) {
             try (var pings = new Pings(house)) {
+                List<ProcessHandle> machines = MACHINES.stream()
+                        .map(each -> house.on(each).machine().process.toHandle())
+                        .toList();
+                var spent = ComputeTime.Spent.by(machines);
                 rates("at rest");
+                row(
+                        "at rest, the event loops with KV backups",
+                        ComputeTime.Spent.by(machines).percentSince(spent),
+                        "% of computing");
                 pinged("answers and KV backups", idleMillis, pings.end());
             }
         }
