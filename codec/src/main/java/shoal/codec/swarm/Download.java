@@ -332,6 +332,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private long heldBytes; // Requested or being hashed, so held in the caller's buffers.
     private long verifiedBytes;
     private long startNanos;
+    private boolean knowsItsPeers;
     private long lastBlockNanos;
     private long peersJoinedNanos;
     private long lastNeedNanos;
@@ -378,6 +379,11 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         secondCopiesAllowed = wanted.count() / PIECES_PER_SECOND_COPY;
         lacking = wanted.minus(verified).toBitSet();
         picker = new PiecePicker(wanted.minus(verified), random);
+    }
+
+    /** It takes over the sources of an earlier download, so it need not leave the origin alone until peers have shown up. */
+    public void skipFirstPause() {
+        knowsItsPeers = true;
     }
 
     /** The pieces that are here. */
@@ -919,6 +925,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         }
         if (peer.sourceClass != SourceClass.PEER
                 && !peer.sparing
+                && !knowsItsPeers
                 && nowNanos - startNanos < settings.originPauseNanos) {
             return null;
         }

@@ -55,6 +55,16 @@ class DownloadTest {
                         .sum());
     }
 
+    @Test
+    void onlyTheFirstStepOfATransferWaitsForPeersBeforeItAsksTheOrigin() {
+        var origin = new Input.PeerJoined(A, SourceClass.ORIGIN, Bitfield.all(4));
+        assertEquals(List.of(), only(Effect.Request.class, feed(download(4), origin, 0)));
+
+        Download next = download(4);
+        next.skipFirstPause();
+        assertFalse(only(Effect.Request.class, feed(next, origin, 0)).isEmpty());
+    }
+
     /** A source that answers at once, and a disk that stands still: 8 MiB may wait, and what was asked for before. */
     @Test
     void asksForNothingMoreWhileMuchWaitsToBeHashed() {

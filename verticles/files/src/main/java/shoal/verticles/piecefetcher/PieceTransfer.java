@@ -4,6 +4,7 @@ import io.vertx.core.Vertx;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -147,6 +148,9 @@ final class PieceTransfer {
         localBytes = local.and(pieces).sizeIn(shape);
         wantedBytes = pieces.sizeIn(shape);
         Download begun = new Download(shape, pieces, verified, settings, limit, new SplittableRandom());
+        if (download != null && !joined.isEmpty()) {
+            begun.skipFirstPause(); // A header comes in up to a dozen steps.
+        }
         download = begun;
         driver = new StateMachineDriver<>(
                 vertx,
@@ -155,8 +159,15 @@ final class PieceTransfer {
                 this::carryOut,
                 (_, fault) -> listener.failed("this program failed with " + fault, begun.missing()));
         rank(precedence);
-        joined.forEach((key, source) -> feed(new Input.PeerJoined(
-                key, source.sourceClass(), Bitfield.of(holdings.getOrDefault(key, new BitSet()), shape.count()))));
+        joined.entrySet().stream()
+                .map(each -> new Input.PeerJoined(
+                        each.getKey(),
+                        each.getValue().sourceClass(),
+                        Bitfield.of(holdings.getOrDefault(each.getKey(), new BitSet()), shape.count())))
+                .sorted(Comparator.comparing(
+                        Input.PeerJoined::sourceClass)) // The origin would be asked before its peers are known.
+                .toList()
+                .forEach(this::feed);
         first.forEach(this::feed);
         feed(new Input.Tick());
     }
