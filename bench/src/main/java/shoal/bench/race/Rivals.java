@@ -206,7 +206,9 @@ final class Rivals {
     static final String CERTIFICATE = "certificate.pem";
 
     private static final Pattern NGINX_SENT = Pattern.compile("^(\\d+)$");
-    private static final Pattern RSYNC_SENT = Pattern.compile("sent (\\d+) bytes");
+
+    /** The daemon's first process logs that it has sent nothing. */
+    private static final Pattern RSYNC_SENT = Pattern.compile("sent ([1-9]\\d*) bytes");
 
     /** nginx with TLS; also for {@link Aria2}. @param bytesPerSecond of each connection; 0 for no limit */
     static List<String> nginx(Path root, Path work, Endpoint server, long bytesPerSecond)
