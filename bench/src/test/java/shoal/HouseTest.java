@@ -898,7 +898,7 @@ class HouseTest {
         may("bench.scale", "verticles.bus", "verticles.dht", "verticles.identity", "verticles.quic");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
         may("bench.serving", "verticles.cli.files", "verticles.lab", "codec.base", "codec.gguf");
-        may("bench.race", "verticles.cli.files");
+        may("bench.race", "verticles.cli.files", "verticles.lab");
         may("bench.race", "bridge.kernel.ffm", "bridge.kernel.host", "bridge.kernel.scalar", "bridge.library");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");
         may(

@@ -15,6 +15,7 @@ import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
+import shoal.codec.internal.Internal;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Precedence.Pace;
 import shoal.codec.wire.Frame;
@@ -382,6 +383,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     }
 
     /** It takes over the sources of an earlier download, so it need not leave the origin alone until peers have shown up. */
+    @Internal
     public void skipFirstPause() {
         knowsItsPeers = true;
     }
