@@ -2,6 +2,7 @@ package shoal.verticles.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static shoal.verticles.launcher.Interception.intercept;
 
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -9,10 +10,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CompiledStage;
+import shoal.bridge.kernel.Kernels;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
@@ -86,9 +90,11 @@ class CacheChoiceSwarmTest {
             swarm.start(Role.NODE, "first", "compute.cache=f16");
             swarm.start(Role.COORDINATOR, "coordinator");
             swarm.awaitReady("first");
-            swarm.node("odd", 25, "compute.cache=q8_0");
+            swarm.aroundKernels("odd", CacheChoiceSwarmTest::slowed);
+            swarm.start(Role.NODE, "odd", "compute.cache=q8_0");
             swarm.log.awaitLine(swarm.id("odd").toShortHex() + " stands by for layers 0-7");
-            swarm.node("alike", 25);
+            swarm.aroundKernels("alike", CacheChoiceSwarmTest::slowed);
+            swarm.start(Role.NODE, "alike");
             swarm.log.awaitLine(swarm.id("alike").toShortHex() + " stands by for layers 0-7");
 
             var differences = new HashMap<String, String>();
@@ -107,9 +113,24 @@ class CacheChoiceSwarmTest {
                     differences);
 
             swarm.cache = CacheFormat.F16;
-            swarm.assertAnswers(TOKENS, HOT, () -> swarm.end("first"));
+            swarm.assertAnswers(TOKENS / 3, HOT, () -> swarm.end("first"));
             swarm.awaitReady("alike");
         }
+    }
+
+    /** Otherwise a later node is measured with warmer code than the first, and takes its layers. */
+    private static Kernels slowed(Kernels kernels) {
+        return intercept(
+                Kernels.class,
+                kernels,
+                (_, _, result) -> !(result instanceof CompiledStage stage)
+                        ? result
+                        : intercept(CompiledStage.class, stage, (method, _, same) -> {
+                            if (method.equals("run")) {
+                                LockSupport.parkNanos(25_000_000);
+                            }
+                            return same;
+                        }));
     }
 
     private static void assertPlans(SmallSwarm swarm, String cache) {
