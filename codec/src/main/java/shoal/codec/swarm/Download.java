@@ -382,7 +382,11 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         picker = new PiecePicker(wanted.minus(verified), random);
     }
 
-    /** It takes over the sources of an earlier download, so it need not leave the origin alone until peers have shown up. */
+    /**
+     * It takes over the sources of an earlier download, so it need not leave the origin alone until peers have shown up.
+     *
+     * @hidden
+     */
     @Internal
     public void skipFirstPause() {
         knowsItsPeers = true;
