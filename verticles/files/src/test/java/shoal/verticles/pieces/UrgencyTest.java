@@ -183,6 +183,9 @@ class UrgencyTest {
 
     @Test
     void aFetchEndsWhenItsFileIsAddedToTheStore() throws IOException {
+        // Otherwise the step after the header may find the file by itself.
+        await(fetch(node, new TransferMessage.Part.Header(), Urgency.NOW, half));
+        node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         var waiting = fetch(node, layers(5, 6), Urgency.NOW, half);
         node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         node.store.adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
