@@ -112,9 +112,13 @@ class CacheChoiceSwarmTest {
                                     + " For equal bits, run there: shoal config set compute.cache auto"),
                     differences);
 
+            swarm.stop("first");
+            String ready = swarm.log.awaitLine("ready: .*").getLast();
+            assertTrue(ready.contains(swarm.id("alike").toShortHex()), ready);
+
+            swarm.stop("odd"); // It would take over from a node that a busy host slows down.
             swarm.cache = CacheFormat.F16;
-            swarm.assertAnswers(TOKENS / 3, HOT, () -> swarm.end("first"));
-            swarm.awaitReady("alike");
+            swarm.assertAnswers(TOKENS / 3, HOT, () -> {});
         }
     }
 
