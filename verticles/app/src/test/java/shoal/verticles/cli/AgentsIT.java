@@ -25,7 +25,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
-import tools.jackson.databind.JsonNode;
 
 /** Published coding agents, unmodified, read a file and copy it by two tool calls. {@code shoal launch} starts each in a home and a project that are set up for another provider. */
 final class AgentsIT {
@@ -36,7 +35,7 @@ final class AgentsIT {
 
     private static Testbed testbed;
     private static Computer desk;
-    private static Computer laptop;
+    private static final Map<String, Computer> nodes = new HashMap<>();
     private static String url;
 
     /** Plays the other provider and the agents' proxy. It serves nothing, so their own traffic stays on this machine. */
@@ -53,10 +52,14 @@ final class AgentsIT {
         testbed = Checkout.processes(directory);
         ClientPrograms.agent("codex"); // The installation takes longer than the wait for a turn.
         Path model = ScriptedModel.writeInto(directory.resolve("seeds")).resolve(ScriptedModel.NAME + ".gguf");
-        desk = testbed.on("desk").up(model.toString(), store("desk"), Checkout.SPLIT);
-        laptop = testbed.on("laptop")
-                .join(desk.invitation(store("desk")), store("laptop"))
-                .awaitLine("the whole model is here");
+        // The desk has no memory for layers, so whichever way a busy computer's speeds place them, a node that computes
+        // can be killed.
+        desk = testbed.on("desk")
+                .up(model.toString(), store("desk"), "--set=compute.memoryBytes=1000", "--set=coordinator.nodes=3");
+        for (String name : List.of("laptop", "attic")) {
+            nodes.put(name, testbed.on(name).join(desk.invitation(store("desk")), store(name)));
+        }
+        nodes.values().forEach(node -> node.awaitLine("the whole model is here"));
         url = desk.awaitLine("ready on ").page().toString();
     }
 
@@ -153,10 +156,16 @@ final class AgentsIT {
         try (var swarm = new Streams(url + "/v1", 1);
                 var background = Executors.newSingleThreadExecutor()) {
             var killed = background.submit(() -> {
-                JsonNode busy =
-                        swarm.awaitSwarm(state -> state.path("generations").asInt() > 0);
-                laptop.crash();
-                return busy;
+                Computer victim = swarm.awaitSwarm(
+                                state -> state.path("generations").asInt() > 0)
+                        .path("nodes")
+                        .valueStream()
+                        .filter(node -> node.path("state").asString().equals("serving"))
+                        .map(node -> nodes.get(node.path("name").asString()))
+                        .findFirst()
+                        .orElseThrow();
+                victim.crash();
+                return victim;
             });
             assertCached(
                     "cached_input_tokens",
@@ -171,7 +180,7 @@ final class AgentsIT {
                             "--sandbox",
                             "workspace-write",
                             TASK));
-            assertEquals(2, Streams.in(killed.get(), "serving").size(), killed.get()::toString);
+            killed.get();
         }
     }
 
