@@ -19,8 +19,11 @@ import shoal.bridge.kernel.host.PieceRunner;
  * its median: an interruption of one would otherwise count for all threads.
  */
 final class CriticalPath implements PieceRunner {
-    /** What threads take to start on a job and to meet after it: a few cache lines that change cores. */
+    /** What threads take to hear of a job, and the caller to hear of its end: a few cache lines that change cores. */
     private static final long MEETING_NANOS = 2_000;
+
+    /** What a counter's cache line takes from one chiplet to another. */
+    private static final long CLAIM_NANOS = 100;
 
     /** Nanoseconds: of all pieces, on the critical path, and there with only one thread at work. */
     record Cost(double work, double path, double serial) {
@@ -112,7 +115,11 @@ final class CriticalPath implements PieceRunner {
                     timed.name(),
                     pieces.length == 1
                             ? new Cost(work, work, work)
-                            : new Cost(work, lastEnd(pieces, threads) + timed.weight() * MEETING_NANOS, 0),
+                            : new Cost(
+                                    work,
+                                    lastEnd(pieces, threads, timed.weight() * CLAIM_NANOS)
+                                            + timed.weight() * MEETING_NANOS,
+                                    0),
                     Cost::plus);
         }
         return costs;
@@ -122,12 +129,22 @@ final class CriticalPath implements PieceRunner {
         return byName().values().stream().reduce(Cost::plus).orElseThrow();
     }
 
-    /** Each piece goes to the thread that is free first. */
-    static double lastEnd(double[] pieces, int threads) {
-        var free = new PriorityQueue<>(Collections.nCopies(threads, 0.0));
+    /**
+     * Each piece goes to the thread that is free first. One thread at a time can claim a piece, or learn that none is left. Those that had
+     * any then report at the barrier, again one at a time.
+     */
+    static double lastEnd(double[] pieces, int threads, double claim) {
+        var free = new PriorityQueue<>(Collections.nCopies(Math.min(threads, pieces.length), 0.0));
+        double claimed = 0;
         for (double piece : pieces) {
-            free.add(free.remove() + piece);
+            claimed = Math.max(claimed, free.remove()) + claim;
+            free.add(claimed + piece);
         }
-        return Collections.max(free);
+        double reported = 0;
+        while (!free.isEmpty()) {
+            claimed = Math.max(claimed, free.remove()) + claim;
+            reported = Math.max(reported, claimed) + claim;
+        }
+        return reported;
     }
 }

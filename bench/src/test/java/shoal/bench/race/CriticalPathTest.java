@@ -16,8 +16,14 @@ import shoal.bridge.make.Recipe;
 class CriticalPathTest {
     @Test
     void piecesGoToTheThreadThatIsFreeFirst() {
-        assertEquals(7, CriticalPath.lastEnd(new double[] {5, 2, 2, 3}, 2));
-        assertEquals(5, CriticalPath.lastEnd(new double[] {5, 2, 2, 3}, 16));
+        assertEquals(7, CriticalPath.lastEnd(new double[] {5, 2, 2, 3}, 2, 0));
+        assertEquals(5, CriticalPath.lastEnd(new double[] {5, 2, 2, 3}, 16, 0));
+    }
+
+    @Test
+    void threadsClaimAndReportOneAtATime() {
+        assertEquals(1_000 + 64 + 1, CriticalPath.lastEnd(new double[1_000], 64, 1));
+        assertEquals(1 + 1 + 100 + 1 + 1, CriticalPath.lastEnd(new double[] {100, 100}, 64, 1));
     }
 
     @Test

@@ -2,7 +2,7 @@ package shoal.bridge.kernel.host;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
@@ -42,6 +42,12 @@ public final class ComputePool implements AutoCloseable {
 
     /** Each piece begins with a wait for memory, so a small matrix gets few. */
     private static final long WORTH_A_PIECE = 200_000;
+
+    /**
+     * A claim fetches a cache line from another core, and threads claim one at a time. That takes up to 100 ns, in which a core reads 1.4 KB
+     * of weights for so many multiplications.
+     */
+    private static final long COST_OF_A_CLAIM = 2_500;
 
     private static final int LEAST_PIECES_PER_THREAD = 3;
     private static final int MOST_PIECES_PER_THREAD = 16;
@@ -96,7 +102,14 @@ public final class ComputePool implements AutoCloseable {
         }
         // The more threads wait for the last piece, the shorter it should be.
         int least = LEAST_PIECES_PER_THREAD + Math.min(5, threads() / 3);
-        return threads() * Math.clamp(multiplications / WORTH_A_PIECE / threads(), least, MOST_PIECES_PER_THREAD);
+        int balanced =
+                threads() * Math.clamp(multiplications / WORTH_A_PIECE / threads(), least, MOST_PIECES_PER_THREAD);
+        // A piece lasts until all other threads have claimed theirs. A job too small for that takes as long to claim as
+        // to compute.
+        long claims = multiplications / COST_OF_A_CLAIM;
+        long worthClaiming = Math.max(claims / threads(), (long) Math.sqrt((double) claims));
+        return (int)
+                Math.min(balanced, worthClaiming < threads() ? worthClaiming : worthClaiming / threads() * threads());
     }
 
     /** Calls body with 0..count-1, each once, and returns when all have returned. The first failure is thrown here. */
@@ -122,11 +135,12 @@ public final class ComputePool implements AutoCloseable {
             }
             return;
         }
-        Job job = new Job(size, least, most, allowed, body, Thread.currentThread());
+        Pieces pieces = Pieces.of(size, least, most, allowed);
         if (runner != null) {
-            runner.run(size, job::endOf, body);
+            runner.run(size, pieces::endOf, body);
             return;
         }
+        Job job = new Job(pieces, allowed, body, Thread.currentThread());
         turn.lock();
         try {
             current = job;
@@ -167,54 +181,52 @@ public final class ComputePool implements AutoCloseable {
     }
 
     private static final class Job {
-        private final int size;
-        private final int least;
-        private final int most;
+        /** Some processors fetch 128 bytes at once, so the counters lie that far from each other and from all else. */
+        private static final int APART = 128 / Integer.BYTES;
+
+        private static final int NEXT = APART;
+        private static final int DONE = 2 * APART;
+
+        private final Pieces pieces;
+        private final int count;
         private final int threads;
         private final RangeBody body;
         private final Thread caller;
-        private final AtomicInteger next = new AtomicInteger();
-        private final AtomicInteger done = new AtomicInteger();
+        private final AtomicIntegerArray counters = new AtomicIntegerArray(3 * APART);
         private volatile boolean callerParked;
         private volatile @Nullable Throwable failure;
 
-        Job(int size, int least, int most, int threads, RangeBody body, Thread caller) {
-            this.size = size;
-            this.least = least;
-            this.most = most;
+        Job(Pieces pieces, int threads, RangeBody body, Thread caller) {
+            this.pieces = pieces;
             this.threads = threads;
             this.body = body;
             this.caller = caller;
+            count = pieces.count();
         }
 
-        /** A thread takes two thirds of its fair share of the rest, because cores differ in speed. */
-        int endOf(int from) {
-            return Math.min(size, from + Math.clamp(2L * (size - from) / (3 * threads), least, most));
-        }
-
+        /** A claim is an addition, which cannot fail. The thread reports all its pieces at once, since the caller polls that counter. */
         void work() {
-            for (int from = next.get(); from < size; from = next.get()) {
-                int to = endOf(from);
-                if (next.compareAndSet(from, to)) {
-                    try {
-                        body.accept(from, to);
-                    } catch (Throwable thrown) {
-                        failure = thrown;
-                    }
-                    if (done.addAndGet(to - from) == size && callerParked) {
-                        LockSupport.unpark(caller);
-                    }
+            int done = 0;
+            for (int piece = counters.getAndIncrement(NEXT); piece < count; piece = counters.getAndIncrement(NEXT)) {
+                try {
+                    body.accept(pieces.start(piece), pieces.start(piece + 1));
+                } catch (Throwable thrown) {
+                    failure = thrown;
                 }
+                done++;
+            }
+            if (done > 0 && counters.addAndGet(DONE, done) == count && callerParked) {
+                LockSupport.unpark(caller);
             }
         }
 
         boolean isTaken() {
-            return next.get() >= size;
+            return counters.get(NEXT) >= count;
         }
 
         void await() {
             long began = System.nanoTime();
-            while (done.get() < size) {
+            while (counters.get(DONE) < count) {
                 if (System.nanoTime() - began < CALLER_SPIN_NANOS * (threads - 1)) {
                     Thread.onSpinWait();
                 } else if (!callerParked) {

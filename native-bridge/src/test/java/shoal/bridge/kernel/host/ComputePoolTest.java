@@ -10,10 +10,13 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Phaser;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.cpu.Throttle;
 
 @Timeout(60)
@@ -81,6 +84,22 @@ class ComputePoolTest {
         } finally {
             Throttle.limit(Double.POSITIVE_INFINITY);
         }
+    }
+
+    /** The products of a layer of Qwen3 8B in decoding, and its gate. Two threads keep their fine cut. */
+    @ParameterizedTest
+    @CsvSource({"2, 41, 41", "16, 250, 330", "64, 500, 660"})
+    void manyThreadsGetNoPiecesThatCostMoreToClaimThanToCompute(int threads, int least, int most) {
+        int pieces = 0;
+        try (var pool = new ComputePool(threads)) {
+            for (int[] job :
+                    new int[][] {{6_144, 4_096}, {4_096, 4_096}, {24_576, 4_096}, {12_288, 8}, {4_096, 12_288}}) {
+                var count = new AtomicInteger();
+                pool.ranges(job[0], pool.pieces((long) job[0] * job[1]), (_, _) -> count.incrementAndGet());
+                pieces += count.get();
+            }
+        }
+        assertTrue(pieces >= least && pieces <= most, pieces + " pieces");
     }
 
     @Test
