@@ -6,11 +6,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashMap;
+import shoal.bridge.internal.library.SysfsList;
 
 /** Counts performance cores by sysfs. */
 final class LinuxCores {
-    private static final String AFFINITY = "Cpus_allowed_list:";
-
     /** Cores of one design differ by their clocks, so a performance core needs only this share of the greatest capacity. */
     private static final double FAST = 0.75;
 
@@ -18,15 +17,10 @@ final class LinuxCores {
 
     static int count(Path root) throws IOException {
         Path folder = root.resolve("sys/devices/system/cpu");
-        BitSet cpus = parseList(read(folder.resolve("online")));
-        for (String line : read(root.resolve("proc/self/status")).split("\n", -1)) {
-            if (line.startsWith(AFFINITY)) {
-                cpus.and(parseList(line.substring(AFFINITY.length())));
-            }
-        }
+        BitSet cpus = SysfsList.allowed(SysfsList.read(folder.resolve("online")), root, "Cpus_allowed_list");
         // Intel's hybrid processors list their performance cores, whereas ARM's differ in capacity.
         Path listed = root.resolve("sys/devices/cpu_core/cpus");
-        BitSet performance = Files.exists(listed) ? parseList(read(listed)) : cpus;
+        BitSet performance = Files.exists(listed) ? SysfsList.read(listed) : cpus;
         if (performance.intersects(cpus)) {
             cpus.and(performance);
         }
@@ -41,18 +35,6 @@ final class LinuxCores {
         return (int) capacityOfCore.values().stream()
                 .filter(capacity -> capacity >= FAST * greatest)
                 .count();
-    }
-
-    /** @param list such as {@code 0-3,8} */
-    static BitSet parseList(String list) {
-        var cpus = new BitSet();
-        for (String range : list.strip().split(",", -1)) {
-            String[] ends = range.split("-", -1);
-            for (int cpu = Short.parseShort(ends[0]); cpu <= Short.parseShort(ends[ends.length - 1]); cpu++) {
-                cpus.set(cpu);
-            }
-        }
-        return cpus;
     }
 
     private static String read(Path file) throws IOException {

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
+import shoal.bridge.internal.library.SysfsList;
 
 /**
  * Reads proc(5) and the control groups. Pressure stall information would not do, since it tells that somebody waits and not who: a model
@@ -120,7 +121,7 @@ final class LinuxUse implements SystemUse {
         if (!(status.get("Cpus_allowed_list") instanceof String list)) {
             throw new IOException("/proc tells no affinity");
         }
-        return LinuxCores.parseList(list);
+        return SysfsList.parse(list);
     }
 
     /** 0 if it is missing. */

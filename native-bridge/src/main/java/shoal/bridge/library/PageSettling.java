@@ -10,6 +10,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.Internal;
 
 /**
  * Has bytes of a mapped file that lie in memory in small pages come there again in {@linkplain LargePages large ones}: a file that was
@@ -81,6 +82,16 @@ public final class PageSettling implements AutoCloseable {
         } catch (IOException moved) {
             return null;
         }
+    }
+
+    /**
+     * Whether it will read no block again.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isDone() {
+        return done;
     }
 
     /** Whether a step would do something now. */

@@ -13,7 +13,9 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.library.PageInterleaving;
 import shoal.bridge.library.LargePages;
 import shoal.bridge.library.PageSettling;
 import shoal.codec.base.ByteRange;
@@ -35,6 +37,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
     private final List<MemorySegment> mapped;
     private final List<Path> paths;
     private @Nullable PageSettling settling;
+    private @Nullable PageInterleaving interleaving;
 
     private ModelFile(
             Arena arena,
@@ -203,36 +206,50 @@ public final class ModelFile implements TensorSource, AutoCloseable {
     }
 
     /**
-     * Registers the tensors that {@link #settle} will reload in huge pages. It does nothing for a split set.
+     * Registers the tensors that {@link #settle} will reload in huge pages, except in a split set, and then spread over the NUMA nodes.
      *
      * @param path the file's current path, since it may have moved
      */
     public void willSettle(Path path, List<TensorInfo> tensors) {
-        willSettleRanges(
+        willSettleFiles(
                 path,
-                tensors.stream()
-                        .map(tensor -> new ByteRange(header.fileOffset(tensor), tensor.sizeBytes()))
+                file -> tensors.stream()
+                        .filter(tensor ->
+                                tensor.sizeBytes() > 0 && locate(tensor).path().equals(paths.get(file)))
+                        .map(tensor -> new ByteRange(locate(tensor).offset(), tensor.sizeBytes()))
                         .toList());
     }
 
-    /** As {@link #willSettle}, for parts of tensors. */
+    /** As {@link #willSettle}, for parts of tensors. It does nothing for a split set. */
     public void willSettleRanges(Path path, List<ByteRange> ranges) {
-        var blocks = new BitSet();
-        for (ByteRange range : mapped.size() == 1 ? ranges : List.<ByteRange>of()) {
-            blocks.set((int) (range.offset() / LargePages.BYTES), (int) ((range.end() - 1) / LargePages.BYTES) + 1);
+        willSettleFiles(path, _ -> mapped.size() == 1 ? ranges : List.of());
+    }
+
+    private void willSettleFiles(Path path, IntFunction<List<ByteRange>> rangesOfFile) {
+        interleaving = new PageInterleaving();
+        for (int file = 0; file < mapped.size(); file++) {
+            var blocks = new BitSet();
+            for (ByteRange range : rangesOfFile.apply(file)) {
+                blocks.set((int) (range.offset() / LargePages.BYTES), (int) ((range.end() - 1) / LargePages.BYTES) + 1);
+            }
+            interleaving.add(mapped.get(file), blocks);
+            settling = mapped.size() == 1 ? new PageSettling(path, mapped.getFirst(), blocks) : null;
         }
-        settling = new PageSettling(path, mapped.getFirst(), blocks);
     }
 
     /** Whether {@link #settle} would do something now. */
     public boolean isUnsettled(long nowNanos) {
-        return settling != null && settling.isDue(nowNanos);
+        return settling != null && !settling.isDone()
+                ? settling.isDue(nowNanos)
+                : interleaving != null && interleaving.isDue();
     }
 
-    /** Reloads tensors in huge pages for up to this long. Call it on one thread, and never during close. */
+    /** Reloads or moves tensors for up to this long. Call it on one thread, and never during close. */
     public void settle(long budgetNanos) {
-        if (settling != null) {
-            settling.step(budgetNanos);
+        if (settling != null && !settling.isDone()) {
+            settling.step(budgetNanos); // It comes first, since a block that is read again lands on this thread's node.
+        } else if (interleaving != null) {
+            interleaving.step(budgetNanos);
         }
     }
 
