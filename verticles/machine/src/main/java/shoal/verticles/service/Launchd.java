@@ -14,10 +14,16 @@ final class Launchd extends UserService {
     private static final String LABEL = "io.github.shoal-llm.shoal";
 
     private final Path home;
+    private final String launchctl;
 
     Launchd(Path home) {
+        this(home, "launchctl");
+    }
+
+    Launchd(Path home, String launchctl) {
         super(home.resolve("Library/LaunchAgents").resolve(LABEL + ".plist"), StandardCharsets.UTF_8);
         this.home = home;
+        this.launchctl = launchctl;
     }
 
     @Override
@@ -58,17 +64,17 @@ final class Launchd extends UserService {
     @Override
     String register() throws IOException, InterruptedException {
         unregister();
-        run("launchctl", "bootstrap", domain(), file().toString());
+        run(launchctl, "bootstrap", domain(), file().toString());
         return "It starts when you log in.";
     }
 
     @Override
     void unregister() throws IOException, InterruptedException {
-        succeeds("launchctl", "bootout", domain() + "/" + LABEL); // It fails for an agent that is not loaded.
+        succeeds(launchctl, "bootout", domain() + "/" + LABEL); // It fails for an agent that is not loaded.
     }
 
     @Override
     public void start() throws IOException, InterruptedException {
-        run("launchctl", "kickstart", domain() + "/" + LABEL);
+        run(launchctl, "kickstart", "-k", domain() + "/" + LABEL);
     }
 }

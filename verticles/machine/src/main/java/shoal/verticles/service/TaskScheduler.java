@@ -79,6 +79,7 @@ final class TaskScheduler extends UserService {
 
     @Override
     public void start() throws IOException, InterruptedException {
+        succeeds(SCHTASKS, "/End", "/TN", task); // It fails for a task that does not run.
         run(SCHTASKS, "/Run", "/TN", task);
     }
 }

@@ -103,6 +103,7 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
         return List.of();
     }
 
+    /** Ends a process of the service that is still there, such as a hung one after an upgrade, and starts a new one. */
     public abstract void start() throws IOException, InterruptedException;
 
     abstract String definition(List<String> command, Map<String, String> variables);

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayInputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +13,9 @@ import java.util.Properties;
 import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
 import org.w3c.dom.NodeList;
 
 /** A user's paths stay one word each in every system's definition. */
@@ -52,6 +56,16 @@ class UserServiceTest {
                 COMMAND,
                 texts(new Launchd(HOME).definition(COMMAND, Map.of()).getBytes(StandardCharsets.UTF_8), "string")
                         .subList(1, 4));
+    }
+
+    /** Without -k, launchd would leave a hung process alone, and an upgrade could not be taken back. */
+    @Test
+    @DisabledOnOs(OS.WINDOWS)
+    void launchdEndsTheRunningProcessBeforeAStart(@TempDir Path home) throws Exception {
+        Path launchctl = Files.writeString(home.resolve("launchctl"), "#!/bin/sh\necho \"$@\" >\"$0.said\"\n");
+        assertTrue(launchctl.toFile().setExecutable(true));
+        new Launchd(home, launchctl.toString()).start();
+        assertTrue(Files.readString(home.resolve("launchctl.said")).startsWith("kickstart -k gui/"));
     }
 
     @Test
