@@ -27,6 +27,9 @@ final class MicroBatchBuilder {
     private static final int LEAST_CHUNK = 16;
     static final int MOST_CHUNK = 256;
 
+    /** A GPU needs so many tokens to fill its cores. As in llama.cpp, a lone prompt's chunks keep this length at any depth. */
+    private static final int DEVICE_CHUNK = 512;
+
     /** A pause between two chunks is negligible if a chunk takes this many times as long. */
     private static final int NEGLIGIBLE = 100;
 
@@ -62,6 +65,7 @@ final class MicroBatchBuilder {
     private long turn;
     private LongToIntFunction bounds = _ -> Integer.MAX_VALUE;
     private BooleanSupplier mayGrow = () -> false;
+    private BooleanSupplier usesDevices = () -> false;
     private PrefillChunkTuner growth = new PrefillChunkTuner();
     private boolean hasPart;
     private double stepMicros;
@@ -94,6 +98,10 @@ final class MicroBatchBuilder {
 
     void growIf(BooleanSupplier mayPay) {
         mayGrow = mayPay;
+    }
+
+    void onDevicesIf(BooleanSupplier isSo) {
+        usesDevices = isSo;
     }
 
     List<Slice> slices() {
@@ -423,19 +431,23 @@ final class MicroBatchBuilder {
 
     /** Returns the chunk size while no sequence decodes. */
     private int alone(Sequence prompt) {
-        boolean mayBeLong = mayGrow.getAsBoolean()
+        boolean isOnDevices = usesDevices.getAsBoolean();
+        boolean mayBeLong = (isOnDevices || mayGrow.getAsBoolean())
                 && admitted.active().size() == admitted.followers() + 1
                 && admitted.queue.size() == 0
                 && prompt.scores.areComplete();
         // Several stages work side by side only on several chunks.
         int share = (prompt.size() - prompt.cached) / (stages == 1 ? 1 : 2 * stages) / MOST_CHUNK * MOST_CHUNK;
+        if (isOnDevices && stages == 1) {
+            share = Math.max(share, DEVICE_CHUNK);
+        }
         if (mayBeLong && share > MOST_CHUNK) {
-            return Math.min(growth.next(prompt.id()), share);
+            return Math.min(growth.next(prompt.id(), isOnDevices ? DEVICE_CHUNK : MOST_CHUNK), share);
         }
         if (!cost.isKnown()) {
             return FIRST_CHUNK;
         }
-        int most = prompt.sizing.alone();
+        int most = mayBeLong && isOnDevices ? MOST_CHUNK : prompt.sizing.alone();
         return stages == 1 || most < MOST_CHUNK || !prompt.scores.areComplete() ? most : prompt.nextPart(this::parts);
     }
 

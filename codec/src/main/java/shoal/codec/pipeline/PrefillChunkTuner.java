@@ -19,7 +19,8 @@ final class PrefillChunkTuner {
     private boolean settled;
 
     /** The length of the next chunk. Each prompt makes a new trial, since noise may have ended the last. */
-    int next(long session) {
+    int next(long session, int least) {
+        proven = Math.max(proven, least);
         if (session != prompt) {
             prompt = session;
             tokenMicros = 0;

@@ -477,6 +477,15 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     /**
+     * @param isSo whether a stage computes on a GPU
+     * @hidden
+     */
+    @Internal
+    public void onDevices(BooleanSupplier isSo) {
+        batchBuilder.onDevicesIf(isSo);
+    }
+
+    /**
      * The entrance for pages from other stages and from disks.
      *
      * @hidden

@@ -84,7 +84,7 @@ public interface Surroundings {
         return 0;
     }
 
-    /** Whether one of these nodes computes on a device, which may have to be sent weights for each chunk. */
+    /** Whether one of the stages computes on a GPU. */
     default boolean usesDevices(Pipeline stages) {
         return false;
     }

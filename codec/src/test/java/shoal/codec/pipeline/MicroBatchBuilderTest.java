@@ -49,6 +49,16 @@ class MicroBatchBuilderTest {
         assertEquals("256 256 256 256 256 256 256 256 256 256", stages.lengths(10));
     }
 
+    @Test
+    void aLonePromptOnAGpuHasChunksOf512FromTheFirstOn() {
+        scheduler.onDevices(() -> true);
+        stages.ready(1, 1000);
+        stages.submit(1, 400, 1);
+        assertEquals("400", stages.finish());
+        stages.submit(2, 1000, 1);
+        assertEquals("512 488", stages.finish());
+    }
+
     @ParameterizedTest
     @CsvSource({"0, 1", "5, 2"})
     void oneStageGetsASecondChunkOnlyBehindASlowLink(int linkMillis, int underWay) {

@@ -12,10 +12,10 @@ class PrefillChunkTunerTest {
     void chunksDoubleWhileThatPays(int passMillis, int expected) {
         var growth = new PrefillChunkTuner();
         for (int chunk = 0; chunk < 10; chunk++) {
-            int tokens = growth.next(1);
+            int tokens = growth.next(1, MicroBatchBuilder.MOST_CHUNK);
             growth.took(1, tokens, 1000L * (passMillis + tokens));
         }
-        assertEquals(expected, growth.next(1));
-        assertEquals(expected, growth.next(2), "the next prompt begins there");
+        assertEquals(expected, growth.next(1, MicroBatchBuilder.MOST_CHUNK));
+        assertEquals(expected, growth.next(2, MicroBatchBuilder.MOST_CHUNK), "the next prompt begins there");
     }
 }

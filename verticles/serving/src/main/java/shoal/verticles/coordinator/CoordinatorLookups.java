@@ -185,11 +185,9 @@ record CoordinatorLookups(
     /** Only a mixture's weights cross a device's bus for each chunk. */
     @Override
     public boolean usesDevices(Pipeline stages) {
-        return model.isMixture()
-                && stages.nodes().stream()
-                        .map(members::get)
-                        .anyMatch(node ->
-                                node != null && Offloading.bytesOnGpu(node.devices(), node.kernels(), 0, 1) > 0);
+        return stages.nodes().stream()
+                .map(members::get)
+                .anyMatch(node -> node != null && Offloading.bytesOnGpu(node.devices(), node.kernels(), 0, 1) > 0);
     }
 
     @Override
