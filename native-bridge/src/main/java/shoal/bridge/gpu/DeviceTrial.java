@@ -158,6 +158,16 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
         }
     }
 
+    /** How fast it decodes, over the reference. */
+    double decodeSpeed() {
+        Recipe recipe = layer(4_096);
+        try (var model = new RandomSource(recipe, FileType.Q4_K_M, 1);
+                Stage there = open(model, recipe, device);
+                Stage here = open(model, recipe, reference)) {
+            return 1 / timeRatio(there, here, 2);
+        }
+    }
+
     /** Whether the device maps a model's file, and then decodes as the reference does with a copy, and about as fast. */
     boolean importsWell() throws IOException {
         Recipe recipe = layer(4_096);
@@ -171,7 +181,7 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
                     SequenceMemory second = here.openSequence()) {
                 return ((GgmlStage) there.compiled()).counts().mappedBytes() > 0
                         && distance(run(there, first, 1), run(here, second, 1), 0, here.outputWidth()) <= TOLERANCE
-                        && timeRatio(there, here) <= MOST_IMPORT_COST;
+                        && timeRatio(there, here, 4) <= MOST_IMPORT_COST;
             }
         } catch (DeviceException unable) {
             return false;
@@ -181,10 +191,10 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
     }
 
     /** They take turns, since a tenth is within the noise of one measurement. */
-    private double timeRatio(Stage one, Stage other) {
+    private double timeRatio(Stage one, Stage other, int turns) {
         double first = Double.MAX_VALUE;
         double second = Double.MAX_VALUE;
-        for (int turn = 0; turn < 4; turn++) {
+        for (int turn = 0; turn < turns; turn++) {
             first = Math.min(first, nanos(one, 1));
             second = Math.min(second, nanos(other, 1));
         }

@@ -1,14 +1,21 @@
 package shoal.bridge.gpu;
 
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.ggml.GgmlPackage;
+import shoal.bridge.internal.kernel.ggml.GgmlVersion;
+import shoal.bridge.internal.kernel.ggml.OutdatedGgml;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelSettings;
@@ -19,22 +26,38 @@ import shoal.bridge.kernel.ggml.Ggml;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.bridge.kernel.ggml.GgmlKernels;
 import shoal.bridge.library.NativeAccess;
+import shoal.codec.internal.Internal;
 
 /** Offers the devices of an installed ggml: {@code metal:0}, {@code vulkan:0}, and {@code ggml:NAME} for any other. */
 public final class GgmlProvider implements TriedProvider {
     /** It is logged every minute of a trial. */
     public static final String STILL_TRYING = "still trying the device, whose driver may be compiling kernels";
 
-    private static final String REMEDY = ". Update its driver and ggml, then run: shoal doctor";
+    /**
+     * Experts are about half of a layer's work. So below this share of the speed of Shoal's own kernels, ggml's CPU back end takes longer
+     * for them than those kernels take for the whole layer. A build without vector instructions has less than a tenth.
+     */
+    private static final double LEAST_CPU_SPEED = 0.5;
+
+    private static final Found PROCESSOR =
+            new Found(GgmlFiles.CPU, 0, new DeviceInfo("ggml:CPU", "", "", 0, 0, true), false);
 
     private record Found(String backend, int index, DeviceInfo info, boolean mayImport) {}
 
-    private record Survey(@Nullable GgmlFiles files, List<Found> devices, List<String> faults) {}
+    private record Survey(@Nullable GgmlFiles files, List<Found> devices, List<String> faults) {
+        GgmlVersion version() {
+            return GgmlVersion.ofName(devices.getFirst().info().driver());
+        }
+    }
 
     private final Map<String, String> environment;
     private final KernelCache cache;
     private final boolean afresh;
     private final List<String> passedOver = new ArrayList<>();
+
+    /** Even a provider that starts afresh holds each trial once. */
+    private final Map<List<Object>, TrialProcess.Answer> answers = new ConcurrentHashMap<>();
+
     private @Nullable Survey survey;
 
     public GgmlProvider() {
@@ -112,8 +135,7 @@ public final class GgmlProvider implements TriedProvider {
 
     private synchronized Survey survey() {
         if (survey == null) {
-            survey = new Survey(null, List.of(), List.of());
-            // One installation may be too old, or have only another vendor's back ends.
+            List<Survey> all = new ArrayList<>();
             for (GgmlFiles files : NativeAccess.isAllowed() && TrialProcess.canStart()
                     ? GgmlFiles.find(environment, passedOver::add)
                     : List.<GgmlFiles>of()) {
@@ -121,22 +143,42 @@ public final class GgmlProvider implements TriedProvider {
                 files.backends().keySet().stream()
                         .filter(backend -> !backend.equals(GgmlFiles.CPU))
                         .forEach(backend -> list(backend, next));
-                if (!next.devices().isEmpty()) {
-                    survey = next;
-                    break;
-                }
-                if (survey.files() == null) {
-                    survey = next;
-                }
+                all.add(next);
             }
+            survey = choose(all);
         }
         return survey;
+    }
+
+    /** The newest installation with a device that passes its trial. Others may be too old, or have only another vendor's back ends. */
+    private Survey choose(List<Survey> all) {
+        List<Survey> newestFirst = all.stream()
+                .filter(each -> !each.devices().isEmpty())
+                .sorted(Comparator.comparing(Survey::version).reversed())
+                .toList();
+        int threads = KernelSettings.defaults().threads();
+        return newestFirst.stream()
+                .filter(each -> newestFirst.size() == 1 || Ggml.isLoaded(Objects.requireNonNull(each.files())))
+                .findFirst()
+                .or(() -> newestFirst.stream()
+                        .filter(each -> each.devices().stream()
+                                .anyMatch(device ->
+                                        verdict(each, device, threads).fault().isEmpty()))
+                        .findFirst())
+                .or(() -> Stream.concat(newestFirst.stream(), all.stream()).findFirst())
+                .orElse(new Survey(null, List.of(), List.of()));
+    }
+
+    private static String remedy() {
+        return ". "
+                + BundledRuntime.fault(Path.of(System.getProperty("java.home"))).orElse("Update its driver and ggml")
+                + ", then run: shoal doctor";
     }
 
     private void list(String backend, Survey into) {
         TrialProcess.Answer answer = trials(into).ask(List.of(TrialMain.LIST, backend), afresh);
         if (!answer.fault().isEmpty()) {
-            into.faults().add("ggml's " + backend + " back end is not used: " + answer.fault() + REMEDY);
+            into.faults().add("ggml's " + backend + " back end is not used: " + answer.fault() + remedy());
         }
         for (List<String> row : answer.rows()) {
             long bytes = Long.parseLong(row.get(4));
@@ -153,21 +195,21 @@ public final class GgmlProvider implements TriedProvider {
         return new TrialProcess(Objects.requireNonNull(of.files()), environment, cache);
     }
 
-    private TrialProcess.Answer ask(String task, Found device, int threads) {
-        return trials(survey())
-                .ask(
-                        List.of(
-                                task,
-                                device.backend(),
-                                String.valueOf(device.index()),
-                                String.valueOf(threads),
-                                device.info().name()),
-                        afresh);
+    private TrialProcess.Answer ask(Survey of, String task, Found device, int threads) {
+        List<String> question = List.of(
+                task,
+                device.backend(),
+                String.valueOf(device.index()),
+                String.valueOf(threads),
+                device.info().name());
+        return afresh
+                ? answers.computeIfAbsent(List.of(of, question), _ -> trials(of).ask(question, true))
+                : trials(of).ask(question, false);
     }
 
-    private CrashRecord crashes(Found device) {
+    private CrashRecord crashes(Survey of, Found device) {
         return new CrashRecord(
-                cache, KernelCache.key(trials(survey()).drivers(), device.info().id()));
+                cache, KernelCache.key(trials(of).drivers(), device.info().id()));
     }
 
     /** @throws IllegalArgumentException if there is no such device */
@@ -178,8 +220,7 @@ public final class GgmlProvider implements TriedProvider {
         String wanted = id.toLowerCase(Locale.ROOT)
                 .replaceFirst("^ggml:vulkan", "vulkan:")
                 .replaceFirst("^ggml:mtl", "metal:");
-        var processor = new Found(GgmlFiles.CPU, 0, new DeviceInfo("ggml:CPU", "", "", 0, 0, true), false);
-        return Stream.concat(survey().devices().stream(), Stream.of(processor))
+        return Stream.concat(survey().devices().stream(), Stream.of(PROCESSOR))
                 .filter(each -> wanted.equalsIgnoreCase(each.info().id())
                         || wanted.equals(each.backend())
                         || wanted.equals(name()))
@@ -209,27 +250,62 @@ public final class GgmlProvider implements TriedProvider {
         } catch (IllegalArgumentException missing) {
             return DeviceVerdict.faulty(String.valueOf(missing.getMessage()));
         }
-        if (crashes(device).find() instanceof String report) {
-            return DeviceVerdict.faulty("it has crashed Shoal before, as " + report + " shows" + REMEDY);
+        return verdict(survey(), device, threads);
+    }
+
+    private DeviceVerdict verdict(Survey of, Found device, int threads) {
+        if (crashes(of, device).find() instanceof String report) {
+            return DeviceVerdict.faulty("it has crashed Shoal before, as " + report + " shows" + remedy());
         }
-        TrialProcess.Answer answer = ask(TrialMain.TRY, device, threads);
+        TrialProcess.Answer answer = ask(of, TrialMain.TRY, device, threads);
         List<String> row = answer.fault().isEmpty() ? answer.rows().getFirst() : List.of(answer.fault());
         return row.size() == 1
-                ? DeviceVerdict.faulty(row.getFirst() + REMEDY)
+                ? DeviceVerdict.faulty(row.getFirst() + remedy())
                 : new DeviceVerdict(
                         "", Double.parseDouble(row.get(0)), Double.parseDouble(row.get(1)), Long.parseLong(row.get(2)));
+    }
+
+    /** @hidden */
+    @Internal
+    public Optional<OutdatedGgml> outdated() {
+        if (survey().devices().isEmpty()) {
+            return Optional.empty();
+        }
+        Path folder = Objects.requireNonNull(
+                Objects.requireNonNull(survey().files()).base().getParent());
+        return survey().version()
+                .lack()
+                .map(lack -> new OutdatedGgml(lack, GgmlPackage.findNewer(folder, environment)));
+    }
+
+    /**
+     * A sentence if ggml's CPU back end is too slow for the experts that a GPU has no room for.
+     *
+     * @hidden
+     */
+    @Internal
+    public Optional<String> slowCpuBackEnd(int threads) {
+        return ask(survey(), TrialMain.TIME, PROCESSOR, threads).rows().stream()
+                .map(row -> Double.parseDouble(row.getFirst()))
+                .filter(speed -> speed < LEAST_CPU_SPEED)
+                .findFirst()
+                .map(speed -> String.format(
+                        Locale.ROOT,
+                        "Its CPU back end has %.2f of the speed of Shoal's own kernels, so these take whole layers of a mixture that does not fit the GPU.",
+                        speed));
     }
 
     /** Whether an integrated GPU has shown that it can compute with a mapped file. A driver may crash at it, so that has a trial of its own. */
     public boolean importsFiles(String id) {
         Found device = find(id);
-        return device.mayImport() && ask(TrialMain.IMPORT, device, 1).rows().contains(List.of("true"));
+        return device.mayImport()
+                && ask(survey(), TrialMain.IMPORT, device, 1).rows().contains(List.of("true"));
     }
 
     /** Runs a tiny model of each family and type, and says how far each is from the CPU's result. */
     public Map<String, String> check(String id) {
         Found device = find(id);
-        TrialProcess.Answer answer = ask(TrialMain.CHECK, device, 1);
+        TrialProcess.Answer answer = ask(survey(), TrialMain.CHECK, device, 1);
         Map<String, String> results = new LinkedHashMap<>();
         answer.rows().forEach(row -> results.put(row.getFirst(), row.getLast()));
         if (!answer.fault().isEmpty()) {
@@ -241,7 +317,9 @@ public final class GgmlProvider implements TriedProvider {
     @Override
     public Kernels open(KernelSettings settings) {
         Found device = find(Objects.requireNonNullElse(settings.provider(), name()));
-        crashes(device).watch();
+        boolean avoidsCpu =
+                !device.equals(PROCESSOR) && slowCpuBackEnd(settings.threads()).isPresent();
+        crashes(survey(), device).watch();
         var kernels = new GgmlKernels(
                 Ggml.load(Objects.requireNonNull(survey().files())),
                 device.backend(),
@@ -253,6 +331,9 @@ public final class GgmlProvider implements TriedProvider {
             kernels.close();
             throw new IllegalArgumentException(
                     "it was " + device.info().name() + " in its trial, and is now " + kernels.name());
+        }
+        if (avoidsCpu) {
+            kernels.avoidCpuBackEnd();
         }
         return kernels;
     }

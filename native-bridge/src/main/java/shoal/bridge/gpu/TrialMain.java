@@ -20,6 +20,7 @@ final class TrialMain {
 
     static final String LIST = "list";
     static final String TRY = "try";
+    static final String TIME = "time";
     static final String IMPORT = "import";
     static final String CHECK = "check";
     static final String ALIVE = "shoal-alive";
@@ -75,6 +76,10 @@ final class TrialMain {
             var trial = new DeviceTrial(device, cpu, progress);
             if (arguments[0].equals(CHECK)) {
                 trial.checkAll(TrialMain::tell);
+                return;
+            }
+            if (arguments[0].equals(TIME)) {
+                tell(trial.decodeSpeed());
                 return;
             }
             String fault = trial.fault(ggml.compareTo(Ggml.NEWEST_TESTED) > 0);

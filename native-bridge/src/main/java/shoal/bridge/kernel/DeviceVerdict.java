@@ -12,8 +12,10 @@ import java.util.Locale;
 public record DeviceVerdict(String fault, double decode, double prefill, long bytesPerSecond) {
     public static final DeviceVerdict UNTIMED = new DeviceVerdict("", 1, 1, 0);
 
-    /** Of a CPU's time for a usual request. */
-    private static final double DECODE_SHARE = 0.7;
+    /** The share of decoding in a CPU's time for a chat's turn, and for an agent's, which brings files and results of tools. */
+    private static final double CHAT = 0.7;
+
+    private static final double AGENT = 0.3;
 
     /** A device has to win by more than noise, since its answers are not exact. */
     private static final double LEAST_GAIN = 1.25;
@@ -23,11 +25,18 @@ public record DeviceVerdict(String fault, double decode, double prefill, long by
     }
 
     double gain() {
-        return 1 / (DECODE_SHARE / decode + (1 - DECODE_SHARE) / prefill);
+        return gain(CHAT);
     }
 
+    private double gain(double decodeShare) {
+        return 1 / (decodeShare / decode + (1 - decodeShare) / prefill);
+    }
+
+    /** One kind of work must gain, and neither may lose. */
     boolean beatsTheCpu() {
-        return fault.isEmpty() && gain() >= LEAST_GAIN;
+        return fault.isEmpty()
+                && Math.max(gain(CHAT), gain(AGENT)) >= LEAST_GAIN
+                && Math.min(gain(CHAT), gain(AGENT)) >= 1;
     }
 
     public String describe() {

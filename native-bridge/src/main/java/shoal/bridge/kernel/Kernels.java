@@ -3,6 +3,8 @@ package shoal.bridge.kernel;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderDevice;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.internal.Internal;
 
@@ -77,6 +79,26 @@ public interface Kernels extends AutoCloseable {
     /** Makes a program runnable; its weights were prepared by these kernels. */
     CompiledStage compile(StageProgram program);
 
+    /**
+     * The same for other needs than the usual ones.
+     *
+     * @hidden
+     */
+    @Internal
+    default CompiledStage compile(StageProgram program, StageNeeds needs) {
+        return compile(program);
+    }
+
+    /**
+     * The device that should encode pictures, or null if the CPU should.
+     *
+     * @hidden
+     */
+    @Internal
+    default @Nullable EncoderDevice encoderDevice() {
+        return null;
+    }
+
     /** The CPU kernels among these. They are these themselves if there are no others. */
     default Kernels onProcessor() {
         return this;
@@ -103,6 +125,16 @@ public interface Kernels extends AutoCloseable {
     /** The same, where other devices with so much memory take the following layers. */
     default int layersThatFit(StageProgram program, DeviceMemory following) {
         return layersThatFit(program);
+    }
+
+    /**
+     * The same for other needs than the usual ones.
+     *
+     * @hidden
+     */
+    @Internal
+    default int layersThatFit(StageProgram program, DeviceMemory following, StageNeeds needs) {
+        return layersThatFit(program, following);
     }
 
     @Override

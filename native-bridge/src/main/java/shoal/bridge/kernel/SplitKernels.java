@@ -9,6 +9,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderDevice;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.internal.Internal;
 
@@ -98,6 +100,15 @@ public final class SplitKernels implements Kernels {
         return shares.getFirst().kernels().openMatrixDevice();
     }
 
+    /** @hidden */
+    @Internal
+    @Override
+    public @Nullable EncoderDevice encoderDevice() {
+        return shares.getFirst().layers() == 0
+                ? null
+                : shares.getFirst().kernels().encoderDevice();
+    }
+
     @Override
     public int layersThatFit(StageProgram program) {
         return Integer.MAX_VALUE;
@@ -105,6 +116,13 @@ public final class SplitKernels implements Kernels {
 
     @Override
     public CompiledStage compile(StageProgram program) {
+        return compile(program, StageNeeds.USUAL);
+    }
+
+    /** @hidden */
+    @Internal
+    @Override
+    public CompiledStage compile(StageProgram program, StageNeeds needs) {
         List<SplitStage.Part> parts = new ArrayList<>();
         try {
             StageProgram rest = program;
@@ -114,9 +132,9 @@ public final class SplitKernels implements Kernels {
                 Kernels kernels = shares.get(i).kernels();
                 StageProgram taken = takenOver(rest, kernels);
                 int left = rest.cache().layers();
-                int count = i + 1 == shares.size() ? left : layersOf(shares.get(i), taken, memoryFrom(i + 1));
+                int count = i + 1 == shares.size() ? left : layersOf(shares.get(i), taken, memoryFrom(i + 1), needs);
                 if (count >= left) {
-                    parts.add(new SplitStage.Part(kernels, taken, kernels.compile(taken), done, layers - 1));
+                    parts.add(new SplitStage.Part(kernels, taken, kernels.compile(taken, needs), done, layers - 1));
                     break;
                 }
                 var cut = new ProgramCut(rest);
@@ -126,7 +144,8 @@ public final class SplitKernels implements Kernels {
                 if (count > 0) {
                     ProgramCut.Halves halves = cut.behind(count);
                     StageProgram first = takenOver(halves.first(), kernels);
-                    parts.add(new SplitStage.Part(kernels, first, kernels.compile(first), done, done + count - 1));
+                    parts.add(
+                            new SplitStage.Part(kernels, first, kernels.compile(first, needs), done, done + count - 1));
                     rest = halves.second();
                     done += count;
                 }
@@ -145,11 +164,13 @@ public final class SplitKernels implements Kernels {
                         parts, program.cache(), lack.isEmpty() ? "" : ", since " + first.name() + " lacks " + lack);
     }
 
-    private static int layersOf(Share share, StageProgram program, DeviceMemory following) {
+    private static int layersOf(Share share, StageProgram program, DeviceMemory following, StageNeeds needs) {
         if (!share.kernels().lacks(program).isEmpty()) {
             return 0;
         }
-        return share.layers() == AS_MANY_AS_FIT ? share.kernels().layersThatFit(program, following) : share.layers();
+        return share.layers() == AS_MANY_AS_FIT
+                ? share.kernels().layersThatFit(program, following, needs)
+                : share.layers();
     }
 
     /** A matrix that is named twice is handed over once. */

@@ -3,6 +3,7 @@ package shoal.bridge.model;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.internal.Internal;
 
 /** One family of models: how its metadata is read, and what its layers compute. */
 public interface Architecture {
@@ -11,6 +12,16 @@ public interface Architecture {
 
     /** Whether its models attend in both directions, and so give embeddings or scores but no text. */
     default boolean isEncoder() {
+        return false;
+    }
+
+    /**
+     * Whether its products exceed the range of F16, in which GPUs add by default. Vulkan clamps such a sum, so no result would show it.
+     *
+     * @hidden
+     */
+    @Internal
+    default boolean overflowsHalfSums() {
         return false;
     }
 

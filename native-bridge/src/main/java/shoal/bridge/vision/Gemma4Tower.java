@@ -3,6 +3,7 @@ package shoal.bridge.vision;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ObjIntConsumer;
+import shoal.bridge.internal.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;
@@ -65,8 +66,8 @@ final class Gemma4Tower implements VisionTower {
     }
 
     @Override
-    public double ropeBase() {
-        return 100;
+    public PatchRope rope(Patches patches) {
+        return new PatchRope(weights.headSize, 100, 1, patches, patches::column, patches::row);
     }
 
     @Override
@@ -88,15 +89,15 @@ final class Gemma4Tower implements VisionTower {
 
     static void addPositions(VisionWeights weights, HostWeights positions, Rows stream, Patches patches, Chunk chunk) {
         for (int i = 0; i < chunk.count(); i++) {
-            Linear.addTo(stream, i, weights.row(positions, patches.column(chunk.first() + i)), 1);
-            Linear.addTo(stream, i, weights.row(positions, positions.rows() / 2 + patches.row(chunk.first() + i)), 1);
+            CpuRows.addTo(stream, i, weights.row(positions, patches.column(chunk.first() + i)), 1);
+            CpuRows.addTo(stream, i, weights.row(positions, positions.rows() / 2 + patches.row(chunk.first() + i)), 1);
         }
     }
 
     @Override
-    public Heads heads(int layer, Rows stream) {
+    public Heads heads(int layer, EncoderRows stream) {
         Attention attention = attentions.get(layer);
-        Rows in = attention.before.apply(stream);
+        EncoderRows in = attention.before.apply(stream);
         return new Heads(
                 attention.queryNorm.apply(attention.query.apply(in)),
                 attention.keyNorm.apply(attention.key.apply(in)),
@@ -104,39 +105,21 @@ final class Gemma4Tower implements VisionTower {
     }
 
     @Override
-    public void turn(PatchRope rope, Rows rows, Patches patches, int firstPatch) {
-        rope.turn(rows, firstPatch, patches::column, 0, 1);
-        rope.turn(rows, firstPatch, patches::row, 2, 3);
-    }
-
-    @Override
-    public void finish(int layer, Rows stream, Rows attended) {
+    public EncoderRows finish(int layer, EncoderRows stream, EncoderRows attended) {
         Attention attention = attentions.get(layer);
-        stream.add(attention.after.apply(attention.out.apply(attended)));
+        EncoderRows middle = stream.add(attention.after.apply(attention.out.apply(attended)));
         FeedForward feed = feeds.get(layer);
-        Rows in = feed.before.apply(stream);
-        stream.add(feed.after.apply(feed.down.apply(feed.gate.apply(in).gate(feed.up.apply(in)))));
+        EncoderRows in = feed.before.apply(middle);
+        return middle.add(feed.after.apply(feed.down.apply(feed.gate.apply(in).gate(feed.up.apply(in)))));
     }
 
     @Override
-    public void project(int layer, Rows stream, Chunk chunk, ObjIntConsumer<Rows> out) {
+    public void project(int layer, EncoderRows stream, ObjIntConsumer<EncoderRows> out) {
         if (layer < weights.layers - 1) {
             return;
         }
         int hidden = weights.hidden;
-        Rows tokens = chunk.scratch().take(chunk.count() / pooled, hidden);
-        float[] patches = stream.values();
-        float[] means = tokens.values();
-        float factor = (float) Math.sqrt(hidden) / pooled;
-        for (int token = 0; token < tokens.count(); token++) {
-            for (int c = 0; c < hidden; c++) {
-                float sum = 0;
-                for (int patch = 0; patch < pooled; patch++) {
-                    sum += patches[(token * pooled + patch) * hidden + c];
-                }
-                means[token * hidden + c] = (sum * factor - outputBias[c]) * outputScale[c];
-            }
-        }
+        EncoderRows tokens = stream.pool(pooled, (float) Math.sqrt(hidden) / pooled, outputBias, outputScale);
         out.accept(projection.apply(weights.rmsNorm(hidden).apply(tokens)), 0);
     }
 }

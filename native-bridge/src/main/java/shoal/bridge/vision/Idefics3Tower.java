@@ -3,6 +3,8 @@ package shoal.bridge.vision;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ObjIntConsumer;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;
@@ -50,8 +52,8 @@ final class Idefics3Tower implements VisionTower {
     }
 
     @Override
-    public double ropeBase() {
-        return 1;
+    public @Nullable PatchRope rope(Patches patches) {
+        return null;
     }
 
     @Override
@@ -64,7 +66,7 @@ final class Idefics3Tower implements VisionTower {
         Rows stream = patchMatrix.apply(patches.values(chunk, weights.mean, weights.deviation));
         for (int i = 0; i < chunk.count(); i++) {
             int patch = chunk.first() + i;
-            Linear.addTo(
+            CpuRows.addTo(
                     stream,
                     i,
                     weights.row(positions, patches.row(patch) * patches.columns() + patches.column(patch)),
@@ -74,24 +76,22 @@ final class Idefics3Tower implements VisionTower {
     }
 
     @Override
-    public Heads heads(int index, Rows stream) {
+    public Heads heads(int index, EncoderRows stream) {
         Layer layer = layers.get(index);
-        Rows in = layer.attentionNorm.apply(stream);
+        EncoderRows in = layer.attentionNorm.apply(stream);
         return new Heads(layer.query.apply(in), layer.key.apply(in), layer.value.apply(in));
     }
 
     @Override
-    public void turn(PatchRope rope, Rows rows, Patches patches, int firstPatch) {}
-
-    @Override
-    public void finish(int index, Rows stream, Rows attended) {
+    public EncoderRows finish(int index, EncoderRows stream, EncoderRows attended) {
         Layer layer = layers.get(index);
-        stream.add(layer.out.apply(attended));
-        stream.add(layer.down.apply(layer.up.apply(layer.feedNorm.apply(stream)).gelu()));
+        EncoderRows middle = stream.add(layer.out.apply(attended));
+        return middle.add(
+                layer.down.apply(layer.up.apply(layer.feedNorm.apply(middle)).gelu()));
     }
 
     @Override
-    public void project(int layer, Rows stream, Chunk chunk, ObjIntConsumer<Rows> out) {
+    public void project(int layer, EncoderRows stream, ObjIntConsumer<EncoderRows> out) {
         if (layer == layers.size() - 1) {
             out.accept(
                     projection.apply(

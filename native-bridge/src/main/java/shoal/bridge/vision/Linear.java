@@ -2,6 +2,7 @@ package shoal.bridge.vision;
 
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;
 
@@ -11,33 +12,17 @@ record Linear(
         float @Nullable [] bias,
         @Nullable Limits input,
         @Nullable Limits output) {
-    record Limits(float min, float max) {
-        Rows clamp(Rows rows) {
-            float[] values = rows.values();
-            for (int i = 0, size = rows.size(); i < size; i++) {
-                values[i] = Math.max(min, Math.min(max, values[i]));
-            }
-            return rows;
-        }
+    record Limits(float min, float max) {}
+
+    EncoderRows apply(EncoderRows in) {
+        EncoderRows bounded = input == null ? in : in.copy(in.width()).clamp(input.min, input.max);
+        EncoderRows out = bounded.times(matrix, matrix.bytes());
+        out = output == null ? out : out.clamp(output.min, output.max);
+        return bias == null ? out : out.add(bias);
     }
 
     Rows apply(Rows in) {
-        Rows out = (input == null ? in : input.clamp(in.copy(in.width()))).times(matrix);
-        if (output != null) {
-            output.clamp(out);
-        }
-        for (int row = 0; bias != null && row < out.count(); row++) {
-            addTo(out, row, bias, 1);
-        }
-        return out;
-    }
-
-    static void addTo(Rows rows, int row, float[] vector, float factor) {
-        float[] values = rows.values();
-        int start = row * vector.length;
-        for (int i = 0; i < vector.length; i++) {
-            values[start + i] += factor * vector[i];
-        }
+        return CpuRows.of(apply(new CpuRows(in)));
     }
 
     /** The query's, key's or value's part of a fused matrix. */

@@ -1,28 +1,38 @@
 package shoal.bridge.vision;
 
 import java.nio.FloatBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderDevice;
+import shoal.bridge.internal.kernel.EncoderRows;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
+import shoal.bridge.kernel.StageLostException;
+import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.host.HostEncoder;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.Internal;
 
 /**
- * A projector that runs on CPU kernels of its own. The caller owns its file, which must outlive it. This class is not
+ * A projector that runs on CPU kernels of its own, or on a device. The caller owns its file, which must outlive it. This class is not
  * thread-safe.
  */
 public final class Projector implements AutoCloseable {
+    private static final System.Logger LOG = System.getLogger(Projector.class.getName());
+
     private final ProjectorConfig config;
     private final HostKernels kernels;
     private final VisionWeights weights;
     private final PatchEmbedding embedding;
+    private @Nullable EncoderDevice device;
 
     /**
      * @param settings of CPU kernels
@@ -69,7 +79,27 @@ public final class Projector implements AutoCloseable {
     }
 
     /**
-     * A vector for each token, row by row. The bits depend neither on the kernels nor on the number of threads.
+     * Has a device compute the layers, as long as it can. The vectors then have that device's last digits.
+     *
+     * @hidden
+     */
+    @Internal
+    public void use(@Nullable EncoderDevice offered) {
+        device = embedding instanceof VisionTower ? offered : null;
+    }
+
+    /**
+     * Whether the device has computed all that was encoded since {@link #use}.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean usesDevice() {
+        return device != null;
+    }
+
+    /**
+     * A vector for each token, row by row. The bits depend neither on the CPU's kernels nor on the number of threads.
      *
      * @param pixels as {@link ProjectorConfig#resize} gives them
      * @param cancelled is polled often, by any thread
@@ -81,17 +111,25 @@ public final class Projector implements AutoCloseable {
             throw new MalformedException("a picture of " + pixels.width() + " × " + pixels.height()
                     + " pixels was not resized for this projector");
         }
-        float[] vectors = joined((tiling == null ? List.of(pixels) : tiling.tiles(pixels))
-                .stream()
-                        .map(each -> new Pass(new Patches(each, config.patch(), config.merge()), cancelled).run())
-                        .toList());
-        for (float value : vectors) {
-            if (!Float.isFinite(value)) {
-                throw new MalformedException(
-                        "the projector gives values that are no numbers; download it again, or take its BF16 file");
-            }
+        List<float[]> tiles = new ArrayList<>();
+        for (Pixels tile : tiling == null ? List.of(pixels) : tiling.tiles(pixels)) {
+            tiles.add(new Pass(new Patches(tile, config.patch(), config.merge()), cancelled).run());
+        }
+        float[] vectors = joined(tiles);
+        if (!isFinite(vectors)) {
+            throw new MalformedException(
+                    "the projector gives values that are no numbers; download it again, or take its BF16 file");
         }
         return vectors;
+    }
+
+    private static boolean isFinite(float[] values) {
+        for (float value : values) {
+            if (!Float.isFinite(value)) {
+                return false;
+            }
+        }
+        return true;
     }
 
     private boolean fits(Pixels pixels) {
@@ -135,8 +173,19 @@ public final class Projector implements AutoCloseable {
                 step(chunk -> output(embedding.embed(patches, chunk), chunk.first(), 0));
                 return vectors;
             }
-            var rope = new PatchRope(weights.headSize, tower.ropeBase(), Math.max(patches.rows(), patches.columns()));
+            PatchRope rope = tower.rope(patches);
             step(chunk -> save(tower.embed(patches, chunk), stream, chunk));
+            if (device != null) {
+                try {
+                    runOn(device, tower, rope);
+                    return vectors;
+                } catch (DeviceException | StageLostException failure) {
+                    LOG.log(
+                            System.Logger.Level.WARNING,
+                            "the CPU encodes this picture, because " + failure.getMessage());
+                    device = null;
+                }
+            }
             try (HostEncoder.Attention attention =
                     encoder.attention(patches.count(), weights.heads, weights.headSize)) {
                 for (int layer = 0; layer < weights.layers; layer++) {
@@ -146,30 +195,65 @@ public final class Projector implements AutoCloseable {
             return vectors;
         }
 
-        private void layer(VisionTower tower, PatchRope rope, int layer, HostEncoder.Attention attention) {
+        /** It leaves the host's stream as it is, so that the CPU can start over. */
+        private void runOn(EncoderDevice on, VisionTower tower, @Nullable PatchRope rope) {
+            try (var encoding = on.begin(stream, weights.hidden, rope == null ? null : rope.rotation())) {
+                for (int next = 0; next < weights.layers; next++) {
+                    requireWanted();
+                    int layer = next;
+                    encoding.compute(graph -> {
+                        VisionTower.Heads heads = tower.heads(layer, graph.stream());
+                        EncoderRows attended = graph.attend(
+                                heads.queries(), heads.keys(), heads.values(), weights.heads, tower.scoreScale());
+                        EncoderRows rows = tower.finish(layer, graph.stream(), attended);
+                        tower.project(
+                                layer,
+                                rows,
+                                (tokens, part) -> graph.read(
+                                        tokens,
+                                        values -> output(
+                                                values, values.length / tokens.width(), tokens.width(), 0, part)));
+                        return rows;
+                    });
+                }
+            }
+            if (!isFinite(vectors)) {
+                throw new DeviceException("the device has computed no finite numbers");
+            }
+        }
+
+        private void layer(VisionTower tower, @Nullable PatchRope rope, int layer, HostEncoder.Attention attention) {
             step(chunk -> {
-                VisionTower.Heads heads = tower.heads(layer, load(stream, chunk));
-                tower.turn(rope, heads.queries(), patches, chunk.first());
-                tower.turn(rope, heads.keys(), patches, chunk.first());
-                save(heads.queries(), queries, chunk);
-                attention.store(chunk.first(), heads.keys(), heads.values());
+                VisionTower.Heads heads = tower.heads(layer, new CpuRows(load(stream, chunk)));
+                if (rope != null) {
+                    rope.turn(CpuRows.of(heads.queries()), chunk.first());
+                    rope.turn(CpuRows.of(heads.keys()), chunk.first());
+                }
+                save(CpuRows.of(heads.queries()), queries, chunk);
+                attention.store(chunk.first(), CpuRows.of(heads.keys()), CpuRows.of(heads.values()));
             });
             step(chunk -> {
-                Rows rows = load(stream, chunk);
-                tower.finish(layer, rows, attention.attend(load(queries, chunk), tower.scoreScale()));
-                save(rows, stream, chunk);
+                var attended = new CpuRows(attention.attend(load(queries, chunk), tower.scoreScale()));
+                EncoderRows rows = tower.finish(layer, new CpuRows(load(stream, chunk)), attended);
+                save(CpuRows.of(rows), stream, chunk);
                 tower.project(
-                        layer, rows, chunk, (tokens, part) -> output(tokens, chunk.first() / patches.perToken(), part));
+                        layer,
+                        rows,
+                        (tokens, part) -> output(CpuRows.of(tokens), chunk.first() / patches.perToken(), part));
             });
         }
 
         private void step(Consumer<Chunk> work) {
             encoder.forEachChunk(patches.count(), patches.perToken(), chunk -> {
-                if (cancelled.getAsBoolean()) {
-                    throw new CancellationException("reading the picture was stopped");
-                }
+                requireWanted();
                 work.accept(chunk);
             });
+        }
+
+        private void requireWanted() {
+            if (cancelled.getAsBoolean()) {
+                throw new CancellationException("reading the picture was stopped");
+            }
         }
 
         private Rows load(float[] all, Chunk chunk) {
@@ -183,14 +267,13 @@ public final class Projector implements AutoCloseable {
         }
 
         private void output(Rows tokens, int firstToken, int part) {
-            int width = tokens.width();
-            for (int i = 0; i < tokens.count(); i++) {
+            output(tokens.values(), tokens.count(), tokens.width(), firstToken, part);
+        }
+
+        private void output(float[] rows, int count, int width, int firstToken, int part) {
+            for (int i = 0; i < count; i++) {
                 System.arraycopy(
-                        tokens.values(),
-                        i * width,
-                        vectors,
-                        (firstToken + i) * config.vectorWidth() + part * width,
-                        width);
+                        rows, i * width, vectors, (firstToken + i) * config.vectorWidth() + part * width, width);
             }
         }
     }

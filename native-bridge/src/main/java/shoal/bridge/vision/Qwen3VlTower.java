@@ -3,6 +3,7 @@ package shoal.bridge.vision;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ObjIntConsumer;
+import shoal.bridge.internal.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;
@@ -53,8 +54,8 @@ final class Qwen3VlTower implements VisionTower {
     }
 
     @Override
-    public double ropeBase() {
-        return 10_000;
+    public PatchRope rope(Patches patches) {
+        return new PatchRope(weights.headSize, 10_000, 2, patches, patches::row, patches::column);
     }
 
     @Override
@@ -74,7 +75,7 @@ final class Qwen3VlTower implements VisionTower {
             for (int row = (int) y; row <= Math.ceil(y); row++) {
                 for (int column = (int) x; column <= Math.ceil(x); column++) {
                     double share = (1 - Math.abs(y - row)) * (1 - Math.abs(x - column));
-                    Linear.addTo(stream, i, weights.row(positions, row * side + column), (float) share);
+                    CpuRows.addTo(stream, i, weights.row(positions, row * side + column), (float) share);
                 }
             }
         }
@@ -82,32 +83,27 @@ final class Qwen3VlTower implements VisionTower {
     }
 
     @Override
-    public Heads heads(int layer, Rows stream) {
-        Rows in = layers.get(layer).attentionNorm.apply(stream);
+    public Heads heads(int layer, EncoderRows stream) {
+        EncoderRows in = layers.get(layer).attentionNorm.apply(stream);
         Linear qkv = layers.get(layer).qkv;
         return new Heads(
                 qkv.third(0).apply(in), qkv.third(1).apply(in), qkv.third(2).apply(in));
     }
 
     @Override
-    public void turn(PatchRope rope, Rows rows, Patches patches, int firstPatch) {
-        rope.turn(rows, firstPatch, patches::row, 0, 2);
-        rope.turn(rows, firstPatch, patches::column, 1, 3);
-    }
-
-    @Override
-    public void finish(int index, Rows stream, Rows attended) {
+    public EncoderRows finish(int index, EncoderRows stream, EncoderRows attended) {
         Layer layer = layers.get(index);
-        stream.add(layer.out.apply(attended));
-        stream.add(layer.down.apply(layer.up.apply(layer.feedNorm.apply(stream)).gelu()));
+        EncoderRows middle = stream.add(layer.out.apply(attended));
+        return middle.add(
+                layer.down.apply(layer.up.apply(layer.feedNorm.apply(middle)).gelu()));
     }
 
     @Override
-    public void project(int layer, Rows stream, Chunk chunk, ObjIntConsumer<Rows> out) {
+    public void project(int layer, EncoderRows stream, ObjIntConsumer<EncoderRows> out) {
         for (int part = 0; part < mergers.size(); part++) {
             Merger merger = mergers.get(part);
             if (merger.afterLayer == layer) {
-                Rows merged = merger.norm.apply(stream.copy(4 * weights.hidden));
+                EncoderRows merged = merger.norm.apply(stream.copy(4 * weights.hidden));
                 out.accept(merger.down.apply(merger.up.apply(merged).gelu()), part);
             }
         }

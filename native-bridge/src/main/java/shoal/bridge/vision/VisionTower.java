@@ -1,27 +1,26 @@
 package shoal.bridge.vision;
 
 import java.util.function.ObjIntConsumer;
-import shoal.bridge.kernel.host.HostEncoder.Chunk;
-import shoal.bridge.kernel.host.HostEncoder.Rows;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderRows;
 
-/** The layers of one kind of projector. Every method works on a chunk of whole tokens, and many threads call it at once. */
+/** The layers of one kind of projector. Every method works on the patches of whole tokens, and many threads call it at once. */
 interface VisionTower extends PatchEmbedding {
-    record Heads(Rows queries, Rows keys, Rows values) {}
+    record Heads(EncoderRows queries, EncoderRows keys, EncoderRows values) {}
 
-    double ropeBase();
+    /** Null if its positions are all learned. */
+    @Nullable PatchRope rope(Patches patches);
 
     float scoreScale();
 
     /** What a layer's attention reads, before rope. */
-    Heads heads(int layer, Rows stream);
+    Heads heads(int layer, EncoderRows stream);
 
-    void turn(PatchRope rope, Rows rows, Patches patches, int firstPatch);
-
-    /** Adds a layer's attention and feed-forward network to the stream. */
-    void finish(int layer, Rows stream, Rows attended);
+    /** Adds a layer's attention and feed-forward network to the stream, in place. */
+    EncoderRows finish(int layer, EncoderRows stream, EncoderRows attended);
 
     /**
      * Emits what the stream gives after a layer: a row for each token, and which part of the token's vector that is.
      */
-    void project(int layer, Rows stream, Chunk chunk, ObjIntConsumer<Rows> out);
+    void project(int layer, EncoderRows stream, ObjIntConsumer<EncoderRows> out);
 }

@@ -14,7 +14,11 @@ import shoal.bridge.kernel.scalar.ScalarProvider;
 class KernelChoiceTest {
     private static final Map<String, DeviceVerdict> VERDICTS = Map.of(
             "gpu:slow",
-            new DeviceVerdict("", 0.8, 9, 1),
+            new DeviceVerdict("", 0.7, 9, 1),
+            "gpu:integrated",
+            new DeviceVerdict("", 0.85, 5, 1),
+            "gpu:narrow",
+            new DeviceVerdict("", 5, 0.5, 1),
             "gpu:quick",
             new DeviceVerdict("", 2, 5, 1),
             "gpu:quickest",
@@ -51,6 +55,8 @@ class KernelChoiceTest {
         ", quick wrong quickest, gpu:quickest",
         ", 0 1 2 quickest, 'gpu:1,gpu:0'",
         ", slow wrong, cpu",
+        ", integrated, gpu:integrated",
+        ", narrow, cpu",
         ", gone, cpu",
         "gpu:slow, slow quick, gpu:slow",
         "gpu:wrong, wrong quick, cpu",

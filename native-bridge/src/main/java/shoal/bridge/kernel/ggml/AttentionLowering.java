@@ -151,7 +151,7 @@ final class AttentionLowering {
     private Tensor mask(int part, int window, boolean chunked, @Nullable HostRows ahead, int reach) {
         CachePart.Pool pool = cache.part(part).pool();
         var mask = new Mask(pool, graph.shape.cells(pool), window, chunked, ahead, reach);
-        return graph.inputs.rows(mask, GgmlType.F16, mask.cells().count(), graph.rows(), mask);
+        return graph.inputs.add(mask, GgmlType.F16, Tensors.shape(mask.cells().count(), graph.rows()), mask::write);
     }
 
     private void attend(Op.Attention op, Tensor mask) {
@@ -181,31 +181,19 @@ final class AttentionLowering {
     }
 
     Tensor attend(CacheOp.AttendRows op, Tensor queries, Tensor keys, Tensor values, Pass.Range cells, Tensor mask) {
-        int keySize = op.queries().width() / op.heads();
-        int valueSize = op.out().width() / op.heads();
-        Tensor attended = tensors.make(
-                Fn.FLASH_ATTN_EXT,
-                GgmlType.F32,
-                Tensors.shape(valueSize, op.heads(), queries.size(1)),
-                byHead(queries, new Pass.Range(0, (int) queries.size(1)), 0, keySize, op.heads()),
-                byHead(keys, cells, 0, keySize, op.kvHeads()),
-                byHead(values, cells, op.valuesAt(), valueSize, op.kvHeads()),
-                mask,
-                op.scores().scale(),
-                0f,
-                op.scores().softCap());
-        if (op.scores().sinks() instanceof float[] sinks) {
-            tensors.ggml.call(Fn.FLASH_ATTN_EXT_ADD_SINKS, attended, graph.weights.numbers(sinks, sinks.length));
-        }
-        if (graph.buffers.isOnHost(op.part())) {
-            graph.onHost.add(attended);
-        }
-        return tensors.precise(attended, Fn.FLASH_ATTN_EXT_SET_PREC);
-    }
-
-    /** Views rows as (size, rows, heads). */
-    private Tensor byHead(Tensor all, Pass.Range rows, int column, int size, int heads) {
-        return tensors.view(
-                all, Tensors.shape(size, rows.count(), heads), all.size(0), size, rows.first() * all.size(0) + column);
+        var flash = new FlashAttention(tensors, graph.buffers.main().launchFlops, op.scores(), node -> {
+            if (op.scores().sinks() instanceof float[] sinks) {
+                tensors.ggml.call(Fn.FLASH_ATTN_EXT_ADD_SINKS, node, graph.weights.numbers(sinks, sinks.length));
+            }
+            if (graph.buffers.isOnHost(op.part())) {
+                graph.onHost.add(node);
+            }
+        });
+        return flash.attend(
+                queries,
+                op.heads(),
+                flash.byHead(keys, cells, 0, op.queries().width() / op.heads(), op.kvHeads()),
+                flash.byHead(values, cells, op.valuesAt(), op.out().width() / op.heads(), op.kvHeads()),
+                mask);
     }
 }

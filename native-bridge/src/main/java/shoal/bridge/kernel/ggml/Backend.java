@@ -12,6 +12,9 @@ final class Backend implements AutoCloseable {
     /** Far more than ggml_threadpool_params takes, which ggml fills itself. */
     private static final int POOL_PARAMETER_BYTES = 16 << 10;
 
+    /** A weak integrated GPU does this in about half a second. */
+    private static final double LAUNCH_FLOPS = 1e11;
+
     final Ggml ggml;
     final GgmlDevice device;
     final long address;
@@ -19,7 +22,11 @@ final class Backend implements AutoCloseable {
     final DeviceShares shares = new DeviceShares(this);
     private final long limitBytes;
     private final long threadPool;
+    private final boolean hasSiblings;
     private long usedBytes;
+
+    /** The most work of one operation. Windows resets a driver after two seconds, and Linux after ten. Apple's GPUs and CPUs have no such limit. */
+    double launchFlops;
 
     /** @param limitBytes the most memory that it may use */
     Backend(GgmlDevice device, int threads, long limitBytes, boolean mapsFiles) {
@@ -27,6 +34,11 @@ final class Backend implements AutoCloseable {
         this.device = device;
         this.limitBytes = limitBytes;
         ggml = device.ggml();
+        launchFlops = device.mapsFiles() ? Double.POSITIVE_INFINITY : (device.hasOwnMemory() ? 4 : 1) * LAUNCH_FLOPS;
+        hasSiblings = ggml.devices(device.backend()).stream()
+                        .filter(GgmlDevice::hasOwnMemory)
+                        .count()
+                > 1;
         address = ggml.call(Fn.BACKEND_DEV_INIT, device.address(), 0);
         if (address == 0) {
             throw new DeviceException("it does not start", true);
@@ -67,14 +79,19 @@ final class Backend implements AutoCloseable {
             return limitBytes;
         }
         long[] memory = device.memory();
-        return Math.min(limitBytes, capacity(memory[0] + usedBytes, memory[1], device.isAppleSilicon()));
+        return Math.min(limitBytes, capacity(memory[0] + usedBytes, memory[1], device.isAppleSilicon(), hasSiblings));
     }
 
-    /** On Apple silicon, Metal's total is the recommended working set, from which macOS has taken the desktop's share already. */
-    static long capacity(long availableBytes, long totalBytes, boolean isAppleSilicon) {
-        return Math.max(
-                0,
-                Math.min(availableBytes, totalBytes) - (isAppleSilicon ? 0 : DeviceMemory.desktopReserve(totalBytes)));
+    /**
+     * On Apple silicon, Metal's total is the recommended working set, from which macOS has taken the desktop's share already.
+     *
+     * @param hasSiblings whether it is one of several cards. They have one desktop, so they keep its largest reserve together
+     */
+    static long capacity(long availableBytes, long totalBytes, boolean isAppleSilicon, boolean hasSiblings) {
+        long reserve = Math.min(
+                DeviceMemory.desktopReserve(totalBytes),
+                DeviceMemory.desktopReserve(Long.MAX_VALUE) / (hasSiblings ? 2 : 1));
+        return Math.max(0, Math.min(availableBytes, totalBytes) - (isAppleSilicon ? 0 : reserve));
     }
 
     /** The bytes that may still be taken. */

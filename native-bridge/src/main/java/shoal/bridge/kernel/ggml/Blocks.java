@@ -10,6 +10,8 @@ final class Blocks extends NumberedBlocks {
     /** This state is never handed out, and stays zeros. */
     static final int ZERO_STATE = 0;
 
+    final PageLayout layout = new PageLayout();
+
     private final GgmlStage stage;
     private final CachePart.Pool pool;
 
@@ -21,13 +23,18 @@ final class Blocks extends NumberedBlocks {
         }
     }
 
+    /** How many blocks the pool's tensors must hold. */
+    int slots() {
+        return Math.max(end(), layout.slots());
+    }
+
     @Override
     protected void copyBlock(int from, int to) {
-        stage.copyBlock(pool, from, to);
+        stage.copyBlock(pool, layout.slotOf(from), layout.slotOf(to));
     }
 
     @Override
     public void copy(int part, List<Integer> blocks, MemorySegment host, boolean inwards) {
-        stage.copyBlocks(part, blocks, host, inwards);
+        stage.copyBlocks(part, blocks.stream().map(layout::slotOf).toList(), host, inwards);
     }
 }

@@ -36,7 +36,7 @@ final class DeviceShares {
 
     /** Returns the memory that a stage would have alone. Graphs go first, since their buffers would count as another program's. */
     long measure() {
-        lastBatches.keySet().forEach(StageBuffers::dropGraphs);
+        lastBatches.keySet().forEach(StageBuffers::freeGraphs);
         capacity = device.capacity();
         return capacity;
     }

@@ -6,7 +6,6 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -15,19 +14,19 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.ggml.GgmlVersion;
 import shoal.bridge.library.ProcessEnd;
+import shoal.codec.internal.Internal;
 
 /** A loaded ggml. It stays loaded, because drivers start threads that outlive their back end. This class is thread-safe. */
 public final class Ggml {
     public static final String OLDEST = "0.9.4";
     public static final String NEWEST_TESTED = "0.29.0";
-
-    /** The operation is older, but its state had other shapes. */
-    static final String WITH_DELTA_NET = "0.25.0";
 
     /** The oldest version in which it was tried. */
     static final String WITH_VULKAN_IMPORT = "0.12.0";
@@ -40,6 +39,9 @@ public final class Ggml {
     private final Map<Fn, NativeFunction> functions = new EnumMap<>(Fn.class);
     private final Map<String, List<GgmlDevice>> devices = new HashMap<>();
     private final String version;
+
+    /** Hears each call before it is made. Without a GPU, counting them is the only way to judge what one would have to do. */
+    volatile @Nullable BiConsumer<Fn, Object[]> observer;
 
     /** @throws IllegalArgumentException if it does not load, is too old, or lacks a function */
     public static Ggml load(GgmlFiles files) {
@@ -65,7 +67,10 @@ public final class Ggml {
         }
         for (Fn function : Fn.values()) {
             if (!has(function) && !function.isOptional()) {
-                throw new IllegalArgumentException(files.base() + " lacks " + function.symbol() + range);
+                throw new IllegalArgumentException(files.base() + " lacks " + function.symbol()
+                        + (compareTo(NEWEST_TESTED) > 0
+                                ? ", and is newer than this Shoal knows. Run: shoal upgrade"
+                                : range));
             }
         }
         Callbacks.install(this, base);
@@ -93,11 +98,17 @@ public final class Ggml {
 
     /** Compares its version with another. A build without one counts as the oldest. */
     public int compareTo(String other) {
-        return Arrays.compare(numbers(version.isEmpty() ? OLDEST : version), numbers(other));
+        return new GgmlVersion(version).compareTo(new GgmlVersion(other));
     }
 
-    private static int[] numbers(String version) {
-        return Stream.of(version.split("\\.")).mapToInt(Integer::parseInt).toArray();
+    /**
+     * Whether this process has loaded an installation. The back ends of a second one would bind to its base library.
+     *
+     * @hidden
+     */
+    @Internal
+    public static boolean isLoaded(GgmlFiles files) {
+        return LOADED.containsKey(files.base());
     }
 
     /** Loads the best build of a back end that finds devices. Ollama ships no libggml, whose registry would do that. */
@@ -162,6 +173,9 @@ public final class Ggml {
 
     /** Tensors and native segments stand for their addresses. */
     long call(Fn function, Object... arguments) {
+        if (observer instanceof BiConsumer<Fn, Object[]> hearing) {
+            hearing.accept(function, arguments);
+        }
         Object[] plain = arguments.clone();
         for (int i = 0; i < plain.length; i++) {
             if (plain[i] instanceof Tensor tensor) {

@@ -145,9 +145,15 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     private static GgmlFiles beside(Path base) {
         Map<String, List<Path>> backends = new TreeMap<>();
         String major = majorVersion(base);
-        // Debian and Homebrew keep back ends apart from the base library.
+        // Debian, Arch and Homebrew keep back ends apart from the base library.
         Stream.concat(
-                        Stream.of(".", "ggml/backends" + (major.isEmpty() ? "0" : major), "../libexec", "../bin")
+                        Stream.of(
+                                        ".",
+                                        "ggml",
+                                        "ggml/backends",
+                                        "ggml/backends" + (major.isEmpty() ? "0" : major),
+                                        "../libexec",
+                                        "../bin")
                                 .map(base::resolveSibling),
                         list(base.resolveSibling("."))
                                 .filter(each -> OLLAMA_FOLDER

@@ -5,6 +5,8 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.EncoderDevice;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
@@ -13,7 +15,7 @@ import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.pipeline.MemoryAccount;
+import shoal.codec.internal.Internal;
 
 /** The kernels of one of ggml's devices. Once it has failed, ggml's CPU back end stands in for it. */
 public final class GgmlKernels implements Kernels {
@@ -21,9 +23,6 @@ public final class GgmlKernels implements Kernels {
     public static final String THREAD = "shoal-ggml";
 
     private static final System.Logger LOG = System.getLogger(GgmlKernels.class.getName());
-
-    /** A weak integrated GPU does this in about half a second. */
-    private static final double LAUNCH_FLOPS = 1e11;
 
     private final GgmlThread thread = new GgmlThread();
     private final GgmlDevice processor;
@@ -34,6 +33,7 @@ public final class GgmlKernels implements Kernels {
     private Backend host;
     private @Nullable StageLostException lost;
     private volatile @Nullable DeviceException lastFailure;
+    private volatile boolean leavesExperts = true;
     private boolean closed;
 
     /**
@@ -104,15 +104,30 @@ public final class GgmlKernels implements Kernels {
         }
     }
 
-    synchronized void release(StageBuffers buffers) {
+    /** Frees what was made beside this CPU back end, unless the device has failed since. */
+    synchronized void release(Backend madeBeside, Runnable freeing) {
         if (lost == null && !closed) {
             call((_, present) -> {
-                if (buffers.host == present) {
-                    buffers.close();
+                if (madeBeside == present) {
+                    freeing.run();
                 }
                 return true;
             });
         }
+    }
+
+    /**
+     * Says that ggml's CPU back end is too slow for experts. Stages are then cut by whole layers, so that it gets nothing.
+     *
+     * @hidden
+     */
+    @Internal
+    public void avoidCpuBackEnd() {
+        leavesExperts = false;
+    }
+
+    boolean leavesExperts() {
+        return leavesExperts;
     }
 
     void noteFailure(DeviceException failure) {
@@ -127,7 +142,7 @@ public final class GgmlKernels implements Kernels {
     }
 
     double launchFlops() {
-        return memory.dedicated() ? 4 * LAUNCH_FLOPS : LAUNCH_FLOPS;
+        return call((device, _) -> device.launchFlops);
     }
 
     @Override
@@ -180,16 +195,45 @@ public final class GgmlKernels implements Kernels {
 
     @Override
     public int layersThatFit(StageProgram program, DeviceMemory following) {
-        return call((device, _) -> new MemoryPlan(program, device.shares.measure(), MemoryAccount.USUAL_CONTEXT)
-                .layersThatFit(following.bytes()));
+        return layersThatFit(program, following, StageNeeds.USUAL);
+    }
+
+    /** @hidden */
+    @Internal
+    @Override
+    public int layersThatFit(StageProgram program, DeviceMemory following, StageNeeds needs) {
+        // Beside a card, an integrated GPU is too slow to be given layers for a context that nobody has asked for.
+        int longest = memory.dedicated() && !following.dedicated() ? needs.wantedContext() : needs.longestContext();
+        return call((device, _) -> new MemoryPlan(program, device.shares.measure(), needs.wantedContext())
+                .layersThatFit(following.bytes(), longest, leavesExperts));
     }
 
     @Override
     public GgmlStage compile(StageProgram program) {
+        return compile(program, StageNeeds.USUAL);
+    }
+
+    /** @hidden */
+    @Internal
+    @Override
+    public GgmlStage compile(StageProgram program, StageNeeds needs) {
         if (!lacks(program).isEmpty()) {
             throw new IllegalArgumentException(name + " lacks " + lacks(program) + "; use --device cpu");
         }
-        return new GgmlStage(this, program);
+        return new GgmlStage(this, program, needs);
+    }
+
+    /**
+     * Where ggml has only the CPU, Shoal's own kernels encode faster.
+     *
+     * @hidden
+     */
+    @Internal
+    @Override
+    public synchronized @Nullable EncoderDevice encoderDevice() {
+        return main == host || closed
+                ? null
+                : (stream, width, rotation) -> new GgmlEncoding(this, stream, width, rotation);
     }
 
     @Override

@@ -11,10 +11,9 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CacheLostException;
-import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
-import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.NoNumberException;
@@ -30,14 +29,18 @@ import shoal.bridge.kernel.device.DeviceException;
 public final class GgmlStage implements CompiledStage {
     private static final System.Logger LOG = System.getLogger(GgmlStage.class.getName());
 
+    /** The swaps of one graph. It holds their pages of one layer in F32. */
+    private static final int MOST_SWAPS = 64;
+
     final StageProgram program;
+    private final StageNeeds needs;
     private final GgmlKernels kernels;
     private final Passes passes;
+    private final boolean wholeTexts;
     private final Map<CachePart.Pool, Blocks> blocks = new EnumMap<>(CachePart.Pool.class);
     private final Optional<HostRows> ahead;
 
-    private final long cacheRoom;
-    private final boolean isSparse;
+    private final long mostPositions;
     private volatile @Nullable StageBuffers buffers;
     private int losses;
     private int lossesTold;
@@ -51,15 +54,15 @@ public final class GgmlStage implements CompiledStage {
      */
     public record Counts(int nodes, int splits, int graphs, long mappedBytes) {}
 
-    GgmlStage(GgmlKernels kernels, StageProgram program) {
+    GgmlStage(GgmlKernels kernels, StageProgram program, StageNeeds needs) {
+        this.needs = needs;
         this.kernels = kernels;
         this.program = program;
         passes = new Passes(program, kernels.launchFlops());
-        isSparse =
-                program.body().stream().anyMatch(op -> op instanceof CacheOp.AttendRows rows && rows.blocks() != null);
+        wholeTexts = program.needsWholeTexts();
         try {
             ahead = use(place -> Optional.ofNullable(place.load().ahead()));
-            cacheRoom = use(StageBuffers::cacheRoom);
+            mostPositions = use(StageBuffers::mostPositions);
         } catch (RuntimeException failure) {
             close();
             throw failure;
@@ -75,12 +78,12 @@ public final class GgmlStage implements CompiledStage {
             if (buffers == null || buffers.host != host) {
                 // A failed driver may hold locks, so nothing of it is freed.
                 losses += buffers == null ? 0 : 1;
-                buffers = new StageBuffers(program, main, host);
+                buffers = new StageBuffers(program, needs, main, host, kernels.leavesExperts());
             }
             StageBuffers place = buffers;
             for (boolean again = false; ; again = true) {
                 try {
-                    place.grow(pool -> blocks(pool).end());
+                    place.grow(pool -> blocks(pool).slots());
                     return work.apply(place);
                 } catch (DeviceException failure) {
                     if (failure.lost() || place.main() == host) {
@@ -125,8 +128,7 @@ public final class GgmlStage implements CompiledStage {
 
     @Override
     public long mostPositions() {
-        CacheShape cache = program.cache();
-        return Math.max(0, cacheRoom - cache.snapshotBytes()) / Math.max(1, cache.bytesPerPosition());
+        return mostPositions;
     }
 
     public Counts counts() {
@@ -183,13 +185,15 @@ public final class GgmlStage implements CompiledStage {
                 batch.pictures() == null ? null : unconfined(batch.pictures()),
                 batch.finalStates() == null ? null : unconfined(batch.finalStates()));
         int before = losses;
-        boolean wholeTexts = program.needsWholeTexts();
         long rowBytes = (long) Float.BYTES * program.output().width();
         long written = 0;
         boolean working = !DryRun.isUnderWay();
+        List<Pass.Token> tokens = Pass.begin(shared, passes.isSparse());
+        gather(CachePart.Pool.PAGES, tokens);
+        gather(CachePart.Pool.WINDOW, tokens);
         for (Pass pass : passes.of(
                 shared,
-                Pass.begin(shared, isSparse),
+                tokens,
                 token -> wholeTexts || (ahead.isPresent() && ahead.get().integer(shared, token.row(), 0) > 0),
                 buffers instanceof StageBuffers planned ? planned.passTokens() : Passes.USUAL_TOKENS)) {
             MemorySegment output = shared.output().asSlice(written);
@@ -201,12 +205,27 @@ public final class GgmlStage implements CompiledStage {
             });
             written += rowBytes * pass.wanted().size();
         }
-        if (losses == before && !isFinite(batch.output().asSlice(0, written), rowBytes)) {
+        // One infinite value in a row makes all logits NaN, but in a later stage it would be too late for wider sums.
+        if (losses == before
+                && !isFinite(batch.output().asSlice(0, written), program.givesLogits() ? rowBytes : Float.BYTES)) {
             giveUpCache();
         }
     }
 
-    /** A NaN in the cache would reach every later sequence. It may be the device's fault, so the CPU tries next. */
+    /** Brings the pages of these tokens together, if that is due. */
+    private void gather(CachePart.Pool pool, List<Pass.Token> tokens) {
+        PageLayout layout = blocks(pool).layout;
+        List<PageLayout.Swap> swaps = layout.begin(Pass.pages(tokens, pool), tokens.size());
+        for (int first = 0; first < swaps.size(); first += MOST_SWAPS) {
+            List<PageLayout.Swap> some = swaps.subList(first, Math.min(swaps.size(), first + MOST_SWAPS));
+            if (!use(place -> place.swap(pool, some))) {
+                return;
+            }
+            some.forEach(layout::swapped);
+        }
+    }
+
+    /** A NaN in the cache would reach every later sequence. A sum may have overflowed, or the device is at fault, so wider sums and then the CPU try next. */
     private void giveUpCache() {
         losses++;
         perform(place -> {
@@ -214,10 +233,12 @@ public final class GgmlStage implements CompiledStage {
             if (place.main() == place.host) {
                 throw new NoNumberException("a result is not a number");
             }
-            retreat(
-                    place,
-                    new DeviceException(place.main().device.id() + " has computed no finite numbers"),
-                    "If the model works there, update the driver and ggml.");
+            String what = place.main().device.id() + " has computed no finite numbers";
+            if (place.widenSums()) {
+                LOG.log(System.Logger.Level.INFO, what + ", so it adds this model's products in F32 from now on");
+            } else {
+                retreat(place, new DeviceException(what), "If the model works there, update the driver and ggml.");
+            }
         });
     }
 
@@ -281,7 +302,7 @@ public final class GgmlStage implements CompiledStage {
         buffers = null;
         closed = true;
         if (place != null) {
-            kernels.release(place);
+            kernels.release(place.host, place::close);
         }
     }
 }

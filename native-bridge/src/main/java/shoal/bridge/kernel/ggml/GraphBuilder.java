@@ -109,6 +109,6 @@ final class GraphBuilder {
     }
 
     Tensor linear(PreparedWeights matrix, float @Nullable [] bias, Tensor in) {
-        return combine(Fn.ADD, tensors.product(matrix(matrix, 1), in), bias);
+        return combine(Fn.ADD, tensors.product(matrix(matrix, 1), in, buffers.sums()), bias);
     }
 }

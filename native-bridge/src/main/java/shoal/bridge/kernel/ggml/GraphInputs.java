@@ -1,6 +1,5 @@
 package shoal.bridge.kernel.ggml;
 
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.LinkedHashMap;
@@ -12,18 +11,16 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
 
 /** All that changes between the runs of a graph. It lies in one buffer, so that one copy takes it to the device. */
-final class GraphInputs implements AutoCloseable {
+final class GraphInputs {
     /** The most that a Vulkan device may ask for. */
-    private static final int ALIGNMENT = 256;
+    static final int ALIGNMENT = 256;
 
     private record Input(Tensor tensor, long offset, BiConsumer<Pass, MemorySegment> writer) {}
 
     private final Backend backend;
     private final Tensors tensors;
     private final Map<Object, Input> inputs = new LinkedHashMap<>();
-    private final Arena arena = Arena.ofShared();
     private long bytes;
-    private long buffer;
     private MemorySegment host = MemorySegment.NULL;
     private @Nullable Tensor whole;
 
@@ -68,9 +65,9 @@ final class GraphInputs implements AutoCloseable {
         });
     }
 
-    void allocate() {
-        buffer = backend.allocate(bytes);
-        host = arena.allocate(bytes, ALIGNMENT);
+    void place(Workspace workspace) {
+        long buffer = workspace.inputBuffer(bytes);
+        host = workspace.staging().asSlice(0, bytes);
         long base = backend.ggml.call(Fn.BACKEND_BUFFER_GET_BASE, buffer);
         whole = tensors.create(GgmlType.I8, bytes);
         backend.ggml.call(Fn.BACKEND_TENSOR_ALLOC, buffer, whole, base);
@@ -86,13 +83,5 @@ final class GraphInputs implements AutoCloseable {
                                 pass,
                                 host.asSlice(input.offset(), input.tensor().bytes())));
         Transfers.copy(backend.ggml, Objects.requireNonNull(whole), 0, host, true);
-    }
-
-    @Override
-    public void close() {
-        if (buffer != 0) {
-            backend.free(buffer);
-        }
-        arena.close();
     }
 }

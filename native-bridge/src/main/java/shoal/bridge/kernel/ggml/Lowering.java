@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.ggml.GgmlVersion;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.ProductOp;
@@ -37,8 +38,8 @@ final class Lowering {
     static String lack(Op any, Ggml ggml) {
         return switch (any) {
             case CacheOp.Recurrence op
-            when op.deltaRule() && ggml.compareTo(Ggml.WITH_DELTA_NET) < 0 ->
-                "Gated DeltaNet before ggml " + Ggml.WITH_DELTA_NET;
+            when op.deltaRule() && ggml.compareTo(GgmlVersion.WITH_DELTA_NET) < 0 ->
+                "Gated DeltaNet before ggml " + GgmlVersion.WITH_DELTA_NET;
             case CacheOp.Recurrence op
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
@@ -123,7 +124,11 @@ final class Lowering {
             case Op.MatMul op -> graph.write(op.out(), graph.linear(op.weights(), op.bias(), graph.read(op.in())));
             case ProductOp.PerHead op -> {
                 Tensor heads = tensors.swap(graph.read(op.in(), op.stacked().columns()), 1);
-                graph.write(op.out(), tensors.swap(tensors.product(graph.matrix(op.stacked(), op.heads()), heads), 1));
+                graph.write(
+                        op.out(),
+                        tensors.swap(
+                                tensors.product(graph.matrix(op.stacked(), op.heads()), heads, graph.buffers.sums()),
+                                1));
             }
             case Op.Gate op -> change(op.gate(), gate -> tensors.gate(gate, graph.read(op.up()), op.gating()));
             case Op.Gelu op -> change(op.values(), values -> tensors.apply(Fn.GELU, values));

@@ -19,12 +19,28 @@ record Mask(
         int window,
         boolean chunked,
         @Nullable HostRows ahead,
-        int reach) implements GraphInputs.RowWriter {
+        int reach) {
     private static final int PAGE = CacheShape.PAGE_POSITIONS;
     private static final long FOUR_MINUS_INFINITIES = 0xfc00_fc00_fc00_fc00L;
 
-    @Override
-    public void write(Pass pass, Pass.Token token, MemorySegment row) {
+    /** Writes a row for each token. */
+    void write(Pass pass, MemorySegment rows) {
+        long rowBytes = (long) Short.BYTES * cells.count();
+        boolean seesAllBefore = window == 0 && ahead == null && reach == 0;
+        for (int i = 0; i < pass.tokens().size(); i++) {
+            Pass.Token token = pass.tokens().get(i);
+            MemorySegment row = rows.asSlice(i * rowBytes, rowBytes);
+            if (seesAllBefore && i > 0 && pass.tokens().get(i - 1).sequence() == token.sequence()) {
+                // Page by page, a pass behind a long context would take a GPU's whole time again.
+                row.copyFrom(rows.asSlice((i - 1) * rowBytes, rowBytes));
+                row.setAtIndex(ValueLayout.JAVA_SHORT, token.cell(pool, token.position()) - cells.first(), (short) 0);
+            } else {
+                write(pass, token, row);
+            }
+        }
+    }
+
+    private void write(Pass pass, Pass.Token token, MemorySegment row) {
         hideAll(row);
         int position = token.position();
         int later = ahead == null ? reach : ahead.integer(pass.batch(), token.row(), 0);

@@ -5,9 +5,11 @@ import java.util.List;
 import java.util.stream.Stream;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.OpUse;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.ProgramCut;
+import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
 
 /** Shares a device's memory: first go the buffers of a pass, then each layer with its cache, and the routed experts last. */
@@ -57,6 +59,12 @@ final class MemoryPlan {
 
     private static long workspace(StageProgram program, int tokens) {
         long logits = program.givesLogits() ? program.output().width() : 0;
+        // A program that was cut keeps the slots of the layers and the head that it has lost.
+        long values = program.body().stream()
+                .flatMap(op -> OpUse.of(op).reads().stream())
+                .distinct()
+                .mapToLong(Slot::width)
+                .sum();
         long inner = 0;
         long stack = 0;
         for (Op op : program.body()) {
@@ -76,26 +84,56 @@ final class MemoryPlan {
                     stack,
                     experts(op).stream().mapToLong(MemoryPlan::bytes).max().orElse(0));
         }
-        return Float.BYTES
-                        * (tokens * (program.valuesPerToken() - logits + inner) + 2 * Passes.MOST_LOGIT_ROWS * logits)
+        return Float.BYTES * (tokens * (values + inner) + 2 * Passes.MOST_LOGIT_ROWS * logits)
                 + 2L * Short.BYTES * tokens * Passes.MASK_VALUES_A_TOKEN
                 + 2 * stack;
     }
 
     /**
-     * A layer fits without its experts. But beyond its share of the layers, a device leaves such a one to those that follow.
+     * How many first layers the device should take.
      *
-     * @param followingBytes the memory of those devices
+     * @param followingBytes the memory of the devices that take the others
+     * @param longestContext for up to so many positions, it leaves them layers that it has room for itself
+     * @param leavesExperts whether a layer may do without its experts. Even then, beyond its share of the layers, a device leaves such a one
+     *     to those that follow
      */
-    int layersThatFit(long followingBytes) {
+    int layersThatFit(long followingBytes, long longestContext, boolean leavesExperts) {
         var cut = new ProgramCut(program);
         int layers = program.cache().layers();
         long followingRoom = Math.max(0, followingBytes - workspace(program));
+        int balanced = 0;
+        long longest = positions - 1;
+        for (int own = layers; own > 0 && followingRoom > 0; own--) {
+            long held = Math.min(
+                    positionsHeld(cut, 0, own, room),
+                    own == layers ? Long.MAX_VALUE : positionsHeld(cut, own, layers, followingRoom));
+            if (Math.min(held, longestContext) > longest) {
+                longest = Math.min(held, longestContext);
+                balanced = own;
+            }
+        }
+        if (balanced > 0) {
+            return balanced;
+        }
         long share = followingRoom == 0 ? layers : (long) ((double) layers * room / (room + followingRoom));
-        while (layers > 0 && trunk(cut, layers) + (layers > share ? expertBytes(cut, layers) : 0) > room) {
+        while (layers > 0
+                && trunk(cut, layers) + (layers > share || !leavesExperts ? expertBytes(cut, layers) : 0) > room) {
             layers--;
         }
         return layers;
+    }
+
+    /** The positions that fit beside the layers first..end-1 with all their experts. */
+    private long positionsHeld(ProgramCut cut, int first, int end, long bytes) {
+        long weights =
+                matrixBytes(cut, end) - matrixBytes(cut, first) + expertBytes(cut, end) - expertBytes(cut, first);
+        CacheShape cache = program.cache().slice(first, end - first);
+        return Math.floorDiv(bytes - weights - SNAPSHOTS * cache.snapshotBytes(), positionBytes(cache));
+    }
+
+    /** A position also has its place in each token's mask. */
+    private static long positionBytes(CacheShape cache) {
+        return (long) (StageCache.GROWTH * (cache.bytesPerPosition() + Short.BYTES * Passes.USUAL_TOKENS));
     }
 
     private long expertBytes(ProgramCut cut, int layers) {
@@ -108,21 +146,25 @@ final class MemoryPlan {
 
     private long cacheBytes(int layers) {
         CacheShape cache = program.cache().slice(0, layers);
-        return (long) (StageCache.GROWTH * positions * cache.bytesPerPosition()) + SNAPSHOTS * cache.snapshotBytes();
+        return positions * positionBytes(cache) + SNAPSHOTS * cache.snapshotBytes();
     }
 
     private long trunk(ProgramCut cut, int layers) {
-        return cacheBytes(layers)
-                + Stream.concat(
-                                program.body().stream().limit(cut.start(layers)),
-                                layers == program.cache().layers() ? program.head().stream() : Stream.empty())
-                        .mapToLong(any -> switch (any) {
-                            case Op.MatMul op -> bytes(op.weights());
-                            case ProductOp.PerHead op -> bytes(op.stacked());
-                            case Op.Experts op -> bytes(op.router().weights());
-                            default -> 0;
-                        })
-                        .sum();
+        return cacheBytes(layers) + matrixBytes(cut, layers);
+    }
+
+    /** Without the routed experts. */
+    private long matrixBytes(ProgramCut cut, int layers) {
+        return Stream.concat(
+                        program.body().stream().limit(cut.start(layers)),
+                        layers == program.cache().layers() ? program.head().stream() : Stream.empty())
+                .mapToLong(any -> switch (any) {
+                    case Op.MatMul op -> bytes(op.weights());
+                    case ProductOp.PerHead op -> bytes(op.stacked());
+                    case Op.Experts op -> bytes(op.router().weights());
+                    default -> 0;
+                })
+                .sum();
     }
 
     /** The device takes so many layers whether they fit or not, and of their experts those that do. */
@@ -164,10 +206,12 @@ final class MemoryPlan {
         return tokens;
     }
 
-    /** What the cache of all layers can take once every expert has left. */
-    long mostCacheBytes() {
+    /** The positions that all layers hold. @param leavesExperts whether the experts leave for them */
+    long mostPositions(boolean leavesExperts) {
+        var cut = new ProgramCut(program);
         int layers = program.cache().layers();
-        return Math.max(0, room - trunk(new ProgramCut(program), layers) + cacheBytes(layers));
+        long freed = leavesExperts ? expertBytes(cut, layers) : 0;
+        return Math.max(0, positionsHeld(cut, 0, layers, Math.min(room, Long.MAX_VALUE - freed) + freed));
     }
 
     private static List<PreparedWeights> experts(Op any) {

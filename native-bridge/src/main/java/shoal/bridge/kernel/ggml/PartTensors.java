@@ -55,13 +55,27 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
 
     void copyTo(int first, PartTensors other, int otherFirst, int count) {
         for (int i = 0; i < planes.size(); i++) {
-            Transfers.between(
-                    backend.ggml,
-                    planes.get(i),
-                    first * blockBytes(),
-                    other.planes.get(i),
-                    otherFirst * blockBytes(),
-                    count * blockBytes());
+            Tensor from = planes.get(i);
+            Tensor to = other.planes.get(i);
+            if (other.backend == backend) {
+                long values = from.count() / blocks;
+                Transfers.within(backend.ggml, from, first * values, to, otherFirst * values, count * values);
+            } else {
+                Transfers.between(
+                        backend.ggml, from, first * blockBytes(), to, otherFirst * blockBytes(), count * blockBytes());
+            }
+        }
+    }
+
+    /** Adds the nodes that move each block of {@code from} to the place in {@code to}. All are read before any is written. */
+    void move(OneOffGraph graph, Tensor from, Tensor to, boolean isOnHost) {
+        for (Tensor plane : planes) {
+            Tensor byBlock = graph.tensors.reshape(plane, plane.count() / blocks, blocks);
+            Tensor moving = graph.tensors.rows(byBlock, from);
+            if (isOnHost) {
+                graph.computeOnHost(moving);
+            }
+            graph.roots.add(graph.tensors.apply(Fn.SET_ROWS, byBlock, moving, to));
         }
     }
 

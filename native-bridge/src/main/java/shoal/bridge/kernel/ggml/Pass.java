@@ -2,6 +2,7 @@ package shoal.bridge.kernel.ggml;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Objects;
@@ -31,7 +32,7 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
             int row, GgmlSequence sequence, int position, int end, PagedSequence.@Nullable StateRun<Integer> state) {
         /** The row of a pool's tensors that holds a position of its sequence. */
         int cell(CachePart.Pool pool, int at) {
-            return sequence.block(pool, at) * PAGE + at % PAGE;
+            return sequence.stage.blocks(pool).layout.slotOf(sequence.block(pool, at)) * PAGE + at % PAGE;
         }
 
         /** The same for a part whose rows may stand for several positions. */
@@ -113,16 +114,24 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
                 runs);
     }
 
-    /** The cells among which lie all that these tokens may see. */
-    static Range cells(List<Token> tokens, CachePart.Pool pool) {
-        var pages = new IntSummaryStatistics();
+    /** The pages that these tokens may see. */
+    static BitSet pages(List<Token> tokens, CachePart.Pool pool) {
+        var pages = new BitSet();
         for (int i = 0; i < tokens.size(); ) {
             Token token = tokens.get(i);
             int count = Math.min(tokens.size() - i, token.end() - token.position());
             int first = pool == CachePart.Pool.WINDOW ? token.sequence().windowStart(token.position()) : 0;
-            token.sequence().blocks(pool, first, token.position() + count).forEach(pages::accept);
+            token.sequence().blocks(pool, first, token.position() + count).forEach(pages::set);
             i += count;
         }
+        return pages;
+    }
+
+    /** The cells among which lie all that these tokens may see. */
+    static Range cells(List<Token> tokens, CachePart.Pool pool) {
+        PageLayout layout = tokens.getFirst().sequence().stage.blocks(pool).layout;
+        IntSummaryStatistics pages =
+                pages(tokens, pool).stream().map(layout::slotOf).summaryStatistics();
         if (pages.getCount() == 0) {
             return new Range(0, CELL_STEP);
         }

@@ -7,13 +7,12 @@ import java.util.function.Predicate;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.OpUse;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
 
-/** Cuts batches into passes, so that buffers stay small and no launch nears the two seconds after which Windows resets a driver. */
+/** Cuts batches into passes, so that buffers stay small and no product exceeds {@link Backend#launchFlops}. */
 final class Passes {
     static final int USUAL_TOKENS = 512;
     static final int MOST_TOKENS = 4096;
@@ -26,23 +25,27 @@ final class Passes {
     private final StageProgram program;
     private final double launchFlops;
     private long largestMatrix = 1;
-    private long widestQueries = 1;
+    private final boolean isSparse;
 
     /** @param launchFlops the most work of one operation */
     Passes(StageProgram program, double launchFlops) {
         this.program = program;
         this.launchFlops = launchFlops;
+        isSparse =
+                program.body().stream().anyMatch(op -> op instanceof CacheOp.AttendRows rows && rows.blocks() != null);
         for (Op op : program.body()) {
             switch (op) {
                 case Op.MatMul product -> multiplies(product.weights(), 1, 1);
                 case Op.Experts experts -> multiplies(experts.up().weights(), experts.used(), experts.experts());
                 case ProductOp.Mixture experts -> multiplies(experts.up(), experts.used(), experts.experts());
-                case Op.Attention _, CacheOp.AttendSpans _, CacheOp.AttendRows _ ->
-                    widestQueries = Math.max(
-                            widestQueries, OpUse.of(op).reads().getFirst().width());
                 default -> {}
             }
         }
+    }
+
+    /** Whether its attention chooses among each sequence's blocks. */
+    boolean isSparse() {
+        return isSparse;
     }
 
     private void multiplies(PreparedWeights matrix, int used, int of) {
@@ -54,9 +57,11 @@ final class Passes {
         long cells = Math.max(
                 Pass.cells(tokens, CachePart.Pool.PAGES).count(),
                 Pass.cells(tokens, CachePart.Pool.WINDOW).count());
-        long byTime = (long) (launchFlops / Math.max(2 * largestMatrix, 4 * widestQueries * cells));
-        int most = Integer.highestOneBit(
-                Math.clamp(Math.min(byTime, mostTokens * MASK_VALUES_A_TOKEN / cells), 1, mostTokens));
+        long byTime = (long) (launchFlops / (2 * largestMatrix));
+        // The plan has room for a usual pass's mask at any depth, but not for the scores that sparse attention gives
+        // each cell.
+        long byMemory = Math.max(isSparse ? 1 : USUAL_TOKENS, mostTokens * MASK_VALUES_A_TOKEN / cells);
+        int most = Integer.highestOneBit(Math.clamp(Math.min(byTime, byMemory), 1, mostTokens));
         List<Pass> passes = new ArrayList<>();
         List<Integer> wanted = new ArrayList<>();
         int first = 0;

@@ -9,13 +9,13 @@ import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.pipeline.MemoryAccount;
 
 /** What a stage keeps on its back ends: weights, cache and graphs. Only the {@link GgmlThread} calls it. */
 final class StageBuffers implements AutoCloseable {
@@ -31,13 +31,16 @@ final class StageBuffers implements AutoCloseable {
 
     final StageProgram program;
     final Backend host;
+    final Workspaces workspaces = new Workspaces();
+    private final boolean leavesExperts;
+    private Sums sums;
     private final Backend device;
 
     /** What it has of the device when it is alone there. */
     private MemoryPlan.Share whole;
 
     /** The positions that the shares leave room for. */
-    private long positions = MemoryAccount.USUAL_CONTEXT;
+    private long positions;
 
     private final long capacity;
     private final Map<PreparedWeights, Boolean> staysOnHost = new HashMap<>();
@@ -54,12 +57,19 @@ final class StageBuffers implements AutoCloseable {
     private volatile boolean displaced;
     private boolean banished;
     private long batches;
-    private long reviewedPositions = positions;
+    private long reviewedPositions;
     private boolean spilled;
     private int graphsBuilt;
 
-    /** @param host ggml's CPU back end, which may be the device too */
-    StageBuffers(StageProgram program, Backend device, Backend host) {
+    /**
+     * @param host ggml's CPU back end, which may be the device too
+     * @param leavesExperts whether that is fast enough to take experts, so that the cache gets their room
+     */
+    StageBuffers(StageProgram program, StageNeeds needs, Backend device, Backend host, boolean leavesExperts) {
+        this.leavesExperts = leavesExperts;
+        positions = needs.wantedContext();
+        reviewedPositions = positions;
+        sums = needs.overflowsHalfSums() ? Sums.WIDE_UNLESS_NORMALISED : Sums.HALF;
         this.program = program;
         this.device = device;
         this.host = host;
@@ -85,7 +95,7 @@ final class StageBuffers implements AutoCloseable {
 
     private MemoryPlan.Share shareOf(long room) {
         var plan = new MemoryPlan(program, room, positions);
-        return isEnough(room) ? whole : plan.share(plan.layersThatFit(0));
+        return isEnough(room) ? whole : plan.share(plan.layersThatFit(0, positions, true));
     }
 
     /** The back end of the first layer. */
@@ -97,9 +107,21 @@ final class StageBuffers implements AutoCloseable {
         return share.fixedBytes() + Math.max(share.cacheBytes(), cache.bytesOn(device));
     }
 
-    /** The most cache that fits when it is alone. */
-    long cacheRoom() {
-        return (long) (new MemoryPlan(program, capacity, positions).mostCacheBytes() / StageCache.GROWTH);
+    /** The most that fit when it is alone. */
+    long mostPositions() {
+        return new MemoryPlan(program, capacity, positions).mostPositions(leavesExperts);
+    }
+
+    Sums sums() {
+        return sums;
+    }
+
+    /** Returns false if all sums are wide already. */
+    boolean widenSums() {
+        boolean changes = sums != Sums.WIDE;
+        sums = Sums.WIDE;
+        dropGraphs();
+        return changes;
     }
 
     /**
@@ -257,7 +279,7 @@ final class StageBuffers implements AutoCloseable {
 
     void grow(ToIntFunction<CachePart.Pool> needed) {
         long wanted = (long) needed.applyAsInt(CachePart.Pool.PAGES) * CacheShape.PAGE_POSITIONS;
-        if (wanted > reviewedPositions && !banished && share.equals(whole)) {
+        if (wanted > reviewedPositions && leavesExperts && !banished && share.equals(whole)) {
             reviewedPositions = 2 * wanted;
             sendExpertsAway(reviewedPositions);
         }
@@ -298,6 +320,19 @@ final class StageBuffers implements AutoCloseable {
         return host;
     }
 
+    /** Returns false if the device has no memory for that now. */
+    boolean swap(CachePart.Pool pool, List<PageLayout.Swap> swaps) {
+        try {
+            cache.swap(pool, swaps, main(), host, workspaces);
+            return true;
+        } catch (DeviceException failure) {
+            if (failure.lost()) {
+                throw failure;
+            }
+            return false;
+        }
+    }
+
     void clearCache() {
         cache.clear();
     }
@@ -316,6 +351,7 @@ final class StageBuffers implements AutoCloseable {
         return graph;
     }
 
+    /** As in llama.cpp, each chunk of a prompt gets a new graph, since it reads more cells than the last. */
     private StageGraph build(Pass.Shape shape) {
         var graph = new StageGraph(this, shape);
         try {
@@ -342,15 +378,21 @@ final class StageBuffers implements AutoCloseable {
     }
 
     private void dropWeights() {
-        dropGraphs();
+        freeGraphs();
         weights.close();
         hostWeights.close();
         staysOnHost.clear();
     }
 
-    void dropGraphs() {
+    /** Their workspaces stay for the next ones. */
+    private void dropGraphs() {
         graphs.values().forEach(StageGraph::close);
         graphs.clear();
+    }
+
+    void freeGraphs() {
+        dropGraphs();
+        workspaces.free();
     }
 
     @Override

@@ -1,12 +1,16 @@
 package shoal.bridge.kernel.ggml;
 
+import java.lang.foreign.MemorySegment;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.ToIntFunction;
+import java.util.stream.IntStream;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
+import shoal.codec.gguf.GgmlType;
 
 /** The parts of a stage's cache, each on the back end that has room for it. Only the {@link GgmlThread} calls it. */
 final class StageCache implements AutoCloseable {
@@ -72,6 +76,24 @@ final class StageCache implements AutoCloseable {
         if (parts.put(index, after) instanceof PartTensors before) {
             before.copyTo(0, after, 0, before.blocks());
             before.close();
+        }
+    }
+
+    /** Lets pages change places, without a way through the host. */
+    void swap(CachePart.Pool pool, List<PageLayout.Swap> swaps, Backend main, Backend host, Workspaces workspaces) {
+        int[] from = swaps.stream()
+                .flatMapToInt(swap -> IntStream.of(swap.low(), swap.high()))
+                .toArray();
+        long[] to = IntStream.range(0, from.length).mapToLong(i -> from[i ^ 1]).toArray();
+        try (var graph = new OneOffGraph(main, host, 8 * parts.size() + 2)) {
+            Tensor sources = graph.input(GgmlType.I32, MemorySegment.ofArray(from), from.length);
+            Tensor targets = graph.input(GgmlType.I64, MemorySegment.ofArray(to), to.length);
+            new TreeMap<>(parts).forEach((index, part) -> {
+                if (shape.part(index).pool() == pool) {
+                    part.move(graph, sources, targets, part.backend() == host);
+                }
+            });
+            graph.compute(workspaces, () -> {});
         }
     }
 

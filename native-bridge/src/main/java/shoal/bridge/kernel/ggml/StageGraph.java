@@ -1,24 +1,20 @@
 package shoal.bridge.kernel.ggml;
 
-import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.IntStream;
-import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.kernel.device.DeviceException;
 
 /** A program, lowered for passes of one shape. ggml's scheduler gives the CPU the nodes that the device cannot run. */
 final class StageGraph implements AutoCloseable {
-    private static final int STATUS_ALLOCATION_FAILED = -2;
-
     /**
      * From so many tokens, ggml copies the experts that they use from the host's memory to the device. It is ggml's own threshold, and the
      * length of a prompt's shortest chunk, so no chunk falls back on the CPU for having been shortened.
@@ -33,7 +29,7 @@ final class StageGraph implements AutoCloseable {
     private final Lowering.Results results;
     private final int size;
     private final long graph;
-    private long scheduler;
+    private @Nullable Workspace workspace;
 
     StageGraph(StageBuffers buffers, Pass.Shape shape) {
         this.buffers = buffers;
@@ -55,9 +51,13 @@ final class StageGraph implements AutoCloseable {
     }
 
     private static int mostTensors(Op any, Pass.Shape shape) {
+        int ofCuts = FlashAttention.mostTensors(shape.tokens());
         return 32
                 + switch (any) {
+                    case CacheOp.AttendRows _, CacheOp.AttendSpans _ ->
+                        (64 + ofCuts) * shape.runs().size();
                     case CacheOp _ -> 64 * shape.runs().size();
+                    case Op.Attention _, Op.BidirectionalAttention _ -> ofCuts;
                     case Op.Experts op -> 2 * op.used();
                     case ProductOp.Mixture op -> 2 * op.used();
                     case RowOp.Gather op -> 8 * op.sources().size();
@@ -68,36 +68,19 @@ final class StageGraph implements AutoCloseable {
 
     /** Gives the tensors their memory. */
     void allocate() {
-        inputs.allocate();
-        long[] backends = LongStream.of(buffers.main().address, buffers.host.address)
-                .distinct()
-                .toArray();
-        try (Arena arena = Arena.ofConfined()) {
-            scheduler = ggml.call(
-                    Fn.BACKEND_SCHED_NEW,
-                    arena.allocateFrom(ValueLayout.JAVA_LONG, backends),
-                    0,
-                    backends.length,
-                    size,
-                    false,
-                    builder.shape.tokens() >= WORTH_COPYING_EXPERTS);
-        }
-        builder.onHost.forEach(
-                node -> ggml.call(Fn.BACKEND_SCHED_SET_TENSOR_BACKEND, scheduler, node, buffers.host.address));
-        if (ggml.call(Fn.BACKEND_SCHED_ALLOC_GRAPH, scheduler, graph) == 0) {
-            throw buffers.main().full();
-        }
+        Map<Tensor, Backend> pinned = new HashMap<>();
+        builder.onHost.forEach(node -> pinned.put(node, buffers.host));
+        workspace = buffers.workspaces.take(
+                buffers.main(), buffers.host, size, builder.shape.tokens() >= WORTH_COPYING_EXPERTS, taken -> {
+                    inputs.place(taken);
+                    taken.place(graph, pinned);
+                });
     }
 
     /** @param output receives the wanted rows */
     void run(Pass pass, MemorySegment output) {
         inputs.upload(pass);
-        long status = ggml.call(Fn.BACKEND_SCHED_GRAPH_COMPUTE, scheduler, graph);
-        if (status != 0) {
-            // States may be half written, so even a lack of memory loses the cache here.
-            throw new DeviceException(
-                    status == STATUS_ALLOCATION_FAILED ? "it ran out of memory" : "ggml could not compute on it", true);
-        }
+        Objects.requireNonNull(workspace).compute(graph);
         if (results.output() instanceof Tensor rows) {
             Transfers.copy(ggml, rows, 0, output.asSlice(0, rows.bytes()), false);
         }
@@ -122,9 +105,8 @@ final class StageGraph implements AutoCloseable {
         return (int) ggml.call(Fn.GRAPH_N_NODES, graph);
     }
 
-    /** How many parts the back ends compute in turn. With one, nothing is copied between the inputs and the result. */
     int splits() {
-        return (int) ggml.call(Fn.BACKEND_SCHED_GET_N_SPLITS, scheduler);
+        return Objects.requireNonNull(workspace).splits();
     }
 
     /** The kinds of node that the device leaves to the CPU. */
@@ -139,8 +121,9 @@ final class StageGraph implements AutoCloseable {
 
     @Override
     public void close() {
-        ggml.call(Fn.BACKEND_SCHED_FREE, scheduler);
-        inputs.close();
+        if (workspace != null) {
+            buffers.workspaces.giveBack(workspace);
+        }
         tensors.close();
     }
 }

@@ -9,7 +9,12 @@ import java.util.Map;
 import java.util.function.Supplier;
 import shoal.codec.gguf.GgmlType;
 
-/** The constant tensors of a stage on one back end. Lowering names them, and {@link #load} then gives them their memory. */
+/**
+ * The constant tensors of a stage on one back end. Lowering names them, and {@link #load} then gives them their memory.
+ *
+ * <p>Those of the CPU back end are not repacked, as llama.cpp's are not beside a GPU: a repacked matrix is a copy, and cannot be sent to the
+ * device for a prompt. Without a GPU, Shoal's own kernels compute.
+ */
 final class StageWeights implements AutoCloseable {
     private static final int USAGE_WEIGHTS = 1;
     private static final int ALIGNMENT = 32;

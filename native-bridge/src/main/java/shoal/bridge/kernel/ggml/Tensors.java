@@ -162,12 +162,15 @@ final class Tensors implements AutoCloseable {
     }
 
     Tensor product(Tensor matrix, Tensor rows) {
-        return precise(
-                make(Fn.MUL_MAT, GgmlType.F32, shape(matrix.size(1), rows.size(1), rows.size(2)), matrix, rows),
-                Fn.MUL_MAT_SET_PREC);
+        return product(matrix, rows, Sums.WIDE);
     }
 
-    /** Asks for sums with F32's range. GPUs would add in F16, which some models overflow. */
+    Tensor product(Tensor matrix, Tensor rows, Sums sums) {
+        Tensor node = make(Fn.MUL_MAT, GgmlType.F32, shape(matrix.size(1), rows.size(1), rows.size(2)), matrix, rows);
+        return sums.areWide(matrix, rows) ? precise(node, Fn.MUL_MAT_SET_PREC) : node;
+    }
+
+    /** Asks for sums with F32's range. */
     Tensor precise(Tensor node, @Nullable Fn olderWay) {
         Fn way = ggml.has(Fn.PREC_SET_ACC) ? Fn.PREC_SET_ACC : olderWay;
         if (way != null) {

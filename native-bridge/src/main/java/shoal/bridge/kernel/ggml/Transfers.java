@@ -3,7 +3,7 @@ package shoal.bridge.kernel.ggml;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
-/** Copies between tensors and the host. */
+/** Copies between tensors, and between them and the host. */
 final class Transfers {
     /** Vulkan keeps a staging buffer as large as the largest copy. */
     static final long CHUNK_BYTES = 32 << 20;
@@ -28,6 +28,18 @@ final class Transfers {
                     chunk.copyFrom(outside);
                 }
             }
+        }
+    }
+
+    /** Copies on the one device that has both tensors. It counts values, not bytes. */
+    static void within(Ggml ggml, Tensor from, long fromOffset, Tensor to, long toOffset, long count) {
+        long width = from.size(0);
+        try (var views = new Tensors(ggml, 2)) {
+            Tensor source = views.part(from, fromOffset, width, count / width);
+            Tensor target = views.part(to, toOffset, width, count / width);
+            ggml.call(Fn.BACKEND_VIEW_INIT, source);
+            ggml.call(Fn.BACKEND_VIEW_INIT, target);
+            ggml.call(Fn.BACKEND_TENSOR_COPY, source, target);
         }
     }
 

@@ -11,6 +11,7 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.SumOrder;
+import shoal.codec.internal.Internal;
 
 /**
  * Products and full attention for an encoder over thousands of rows. Each thread takes a chunk of rows through a whole
@@ -109,6 +110,16 @@ public final class HostEncoder {
             Rows copy = scratch.take(size() / width, width);
             System.arraycopy(buffer.values(), 0, copy.values(), 0, size());
             return copy;
+        }
+
+        /**
+         * So many rows of this width, and of any content.
+         *
+         * @hidden
+         */
+        @Internal
+        public Rows fresh(int rows) {
+            return scratch.take(rows, width());
         }
 
         public Rows times(HostWeights matrix) {

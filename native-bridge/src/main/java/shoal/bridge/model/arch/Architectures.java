@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.internal.model.StageArithmetic;
@@ -166,7 +167,10 @@ public final class Architectures {
         Stage.Extras extras = new StageExtras(
                         source, layout, StageSettings.of(settings.kernels(), contextLength, format))
                 .of(range, weights);
-        CompiledStage compiled = settings.kernels().compile(program.withCacheFormat(format));
+        boolean isContextChosen = settings.maxContext() < ModelConfig.MAX_CONTEXT;
+        var needs =
+                new StageNeeds(isContextChosen ? contextLength : 0, contextLength, architecture.overflowsHalfSums());
+        CompiledStage compiled = settings.kernels().compile(program.withCacheFormat(format), needs);
         Arithmetic arithmetic =
                 StageArithmetic.of(settings.kernels(), compiled, range, header, contextLength, format, corrections);
         return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras, arithmetic);

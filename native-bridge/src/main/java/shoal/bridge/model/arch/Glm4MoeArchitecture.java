@@ -19,6 +19,11 @@ final class Glm4MoeArchitecture implements Architecture {
     }
 
     @Override
+    public boolean overflowsHalfSums() {
+        return true;
+    }
+
+    @Override
     public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
         return new ModelLayout.Builder(config)
                 .draftBlock(keys)

@@ -25,6 +25,8 @@ class GgmlFilesTest {
         "bin/ollama, bin/ollama lib/ollama/libggml-base.so lib/ollama/libggml-cpu-x64.so lib/ollama/cuda_v12/libggml-cuda.so, cpu cuda",
         "lib, lib/libggml-base.so.1 lib/libggml-cpu.so.1 lib/libggml-cuda.so.0 lib/ggml/backends0/libggml-hip.so lib/ggml/backends1/libggml-vulkan.so, cpu vulkan",
         "., lib/libggml-base.1.dylib lib/libggml-metal.1.dylib libexec/libggml-cpu-armv8.2_1.so, cpu metal",
+        "lib, lib/libggml-base.so.0 lib/ggml/libggml-cpu-zen4.so lib/ggml/libggml-cuda.so, cpu cuda",
+        "lib, lib/libggml-base.so.0 lib/ggml/backends/libggml-cpu.so lib/ggml/backends/libggml-vulkan.so, cpu vulkan",
         "ggml-base.dll, ggml-base.dll ggml-cpu-haswell.dll ggml-rpc.dll ggml-vulkan.dll, cpu vulkan"
     })
     void findsTheBackEnds(String named, String files, String backends, @TempDir Path directory) throws IOException {

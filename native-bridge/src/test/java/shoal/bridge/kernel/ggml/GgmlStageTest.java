@@ -117,8 +117,11 @@ class GgmlStageTest {
                     null,
                     new int[] {69},
                     MemorySegment.NULL);
-            double attention = 4.0 * stage.config().heads() * stage.config().headSize() * Pass.CELL_STEP;
-            List<Pass> passes = new Passes(((GgmlStage) stage.compiled()).program, 40 * attention)
+            double product = 2.0
+                    * stage.config().hidden()
+                    * stage.config().heads()
+                    * stage.config().headSize();
+            List<Pass> passes = new Passes(((GgmlStage) stage.compiled()).program, 40 * product)
                     .of(batch, Pass.begin(batch, false), _ -> false, Passes.USUAL_TOKENS);
             assertEquals(
                     List.of(32, 32, 6),

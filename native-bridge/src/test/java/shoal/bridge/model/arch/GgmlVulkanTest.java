@@ -13,9 +13,11 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.SharedData;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.ggml.DeviceSharesTest;
+import shoal.bridge.kernel.ggml.DeviceWorkTest;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
 import shoal.bridge.kernel.ggml.GgmlKernels;
 import shoal.bridge.kernel.ggml.GgmlStage;
@@ -23,6 +25,7 @@ import shoal.bridge.model.Batch;
 import shoal.bridge.model.EmbeddingChain;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.StageSettings;
+import shoal.bridge.vision.DevicePicturesTest;
 
 /** ggml's Vulkan kernels on lavapipe. They run in another process, since the driver needs its own environment and C++ library. */
 @Tag("deep")
@@ -74,6 +77,8 @@ class GgmlVulkanTest {
         }
         whatDoesNotFitRunsOnTheCpu();
         DeviceSharesTest.takeTurns(GgmlBuilds.VULKAN, "arch/qwen3", 5e-2f);
+        DeviceWorkTest.takeTurns(GgmlBuilds.VULKAN, "qwen3-tiny", CacheType.F16, 4);
+        DevicePicturesTest.givesTheReferences(GgmlBuilds.VULKAN);
         assertArrayEquals(logits(false), logits(true));
         assertTrue(passed);
     }

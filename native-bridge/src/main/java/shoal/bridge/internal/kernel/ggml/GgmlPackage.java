@@ -31,7 +31,21 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
         return find(System.getProperty("os.name"), Path.of("/"), environment);
     }
 
+    /** A manager that may have a newer one than the installation in this folder. */
+    public static Optional<GgmlPackage> findNewer(Path folder, Map<String, String> environment) {
+        return find(System.getProperty("os.name"), Path.of("/"), environment, !isOfApt(folder));
+    }
+
+    /** A release of Debian or Ubuntu keeps its version. */
+    static boolean isOfApt(Path folder) {
+        return folder.toString().matches("/usr/lib/\\w+-linux-gnu");
+    }
+
     static Optional<GgmlPackage> find(String system, Path root, Map<String, String> environment) {
+        return find(system, root, environment, true);
+    }
+
+    static Optional<GgmlPackage> find(String system, Path root, Map<String, String> environment, boolean withApt) {
         if (system.startsWith("Windows")) {
             return program(
                             "winget.exe",
@@ -43,6 +57,8 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
         Stream<String> homebrew = Stream.of("opt/homebrew/bin", "home/linuxbrew/.linuxbrew/bin")
                 .map(folder -> root.resolve(folder).toString());
         return ofDebian(root)
+                .filter(_ -> withApt)
+                .or(() -> ofArch(root))
                 .or(() -> program("brew", environment, homebrew).map(brew -> of(brew, "install", "ggml")))
                 .or(() -> ofCondaForge(environment));
     }
@@ -65,6 +81,14 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
                 List.of("sh", "-c", "echo deb http://deb.debian.org/debian " + BACKPORTS + " main >" + BACKPORTS_LIST);
         return Optional.of(
                 new GgmlPackage(List.of(enable, update, install), List.of("rm", "-f", BACKPORTS_LIST), true));
+    }
+
+    /** Arch supports no partial upgrade, so the lists of packages are left as they are. */
+    private static Optional<GgmlPackage> ofArch(Path root) {
+        return Files.exists(root.resolve("etc/arch-release"))
+                ? Optional.of(new GgmlPackage(
+                        List.of(List.of("pacman", "-S", "--needed", "--noconfirm", "ggml-vulkan")), List.of(), true))
+                : Optional.empty();
     }
 
     private static boolean hasBackports(Path apt) {
@@ -109,9 +133,14 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
 
     /** Says how to get a ggml with GPU back ends on this system. */
     public static String remedy(Map<String, String> environment) {
+        return remedy(find(environment));
+    }
+
+    /** @param manager as {@link #find} or {@link #findNewer} has given it */
+    public static String remedy(Optional<GgmlPackage> manager) {
         String system = System.getProperty("os.name");
-        return find(environment)
-                .map(found -> "Install it with shoal gpu, or: " + String.join(" && ", found.lines(found.needsRoot)))
+        return manager.map(
+                        found -> "Install it with shoal gpu, or: " + String.join(" && ", found.lines(found.needsRoot)))
                 .orElse(
                         system.startsWith("Windows")
                                 ? "Install App Installer (winget) from the Microsoft Store, then run: shoal gpu"

@@ -5,8 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -48,6 +50,28 @@ class GgmlPackageTest {
                 find(system)
                         .map(found -> found.lines(false).getLast().replaceFirst("^\\S*/", ""))
                         .orElse(""));
+    }
+
+    @Test
+    void archHasItsOwn() throws IOException {
+        write("etc/arch-release", "");
+        write("bin/brew", "");
+        assertEquals(
+                List.of("sudo pacman -S --needed --noconfirm ggml-vulkan"),
+                find("Linux").orElseThrow().lines(true));
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "/usr/lib/x86_64-linux-gnu, brew install ggml",
+        "/usr/local/lib/ollama, apt-get install -y libggml0-backend-vulkan"
+    })
+    void anOldOneOfAptIsUpgradedByAnotherManager(Path folder, String command) throws IOException {
+        write("etc/debian_version", "forky/sid\n");
+        write("bin/brew", "");
+        GgmlPackage found = GgmlPackage.find("Linux", root, Map.of("PATH", root + "/bin"), !GgmlPackage.isOfApt(folder))
+                .orElseThrow();
+        assertEquals(command, found.lines(false).getLast().replaceFirst("^\\S*/", ""));
     }
 
     @ParameterizedTest
