@@ -623,11 +623,11 @@ class HouseTest {
         may("verticles.demo", "codec.gguf", "codec.expert", "bridge.model");
         may("verticles.shardloader", "verticles.hub");
         may("bridge.vision", "bridge.kernel", "bridge.kernel.host", "bridge.model", "bridge.model.text");
-        may("bridge.vision", "codec.base", "codec.gguf");
+        may("bridge.vision", "bridge.kernel.device", "codec.base", "codec.gguf");
         may("bridge.generate", "bridge.vision");
         may("verticles.hub", "bridge.vision", "bridge.model");
         may("verticles.image", "bridge.vision", "verticles.web", "codec.base");
-        may("verticles.projector", "bridge.model", "bridge.vision");
+        may("verticles.projector", "bridge.kernel", "bridge.model", "bridge.vision");
         may("verticles.coordinator", "bridge.kernel", "bridge.vision", "verticles.image");
         may("verticles.cli", "bridge.vision", "verticles.image");
         may("verticles.fileserver", "codec.metainfo", "verticles.sending");

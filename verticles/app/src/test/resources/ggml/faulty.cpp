@@ -14,7 +14,7 @@
 extern "C" {
 void ggml_abort(const char *file, int line, const char *format, ...);
 
-const char *ggml_version() { return HAS("old") ? "0.9.1" : HAS("new") ? "0.99.0" : REAL(ggml_version)(); }
+const char *ggml_version() { return HAS("old") ? "0.9.1" : HAS("aged") ? "0.9.11" : HAS("new") ? "1.0.0" : REAL(ggml_version)(); }
 
 const char *ggml_backend_dev_name(void *) { return "Twin0"; }
 
@@ -42,7 +42,7 @@ void *ggml_rms_norm(void *context, void *tensor, float epsilon) {
 
 void ggml_backend_tensor_get(void *tensor, float *to, size_t offset, size_t bytes) {
     REAL(ggml_backend_tensor_get)(tensor, to, offset, bytes);
-    if (HAS_ONCE("nan")) *to = __builtin_nanf("");
+    if (HAS_ONCE("nan") || HAS_ONCE("nan-again")) *to = __builtin_nanf("");
 }
 
 bool ggml_backend_sched_alloc_graph(void *scheduler, void *graph) {

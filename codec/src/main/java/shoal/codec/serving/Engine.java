@@ -257,6 +257,16 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return stages.isPlaced() ? stages.pipeline() : null;
     }
 
+    /**
+     * Whether a stage of the {@link #pipeline} computes on a device whose results are never exact.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean dependsOnBatch() {
+        return stages.isPlaced() && stages.arithmetic().dependsOnBatch();
+    }
+
     /** Whether a token has passed the stages of this epoch, and none was lost since. */
     boolean standsAt(Epoch epoch) {
         return primary.stands() && stages.isAt(epoch);

@@ -109,7 +109,8 @@ final class ModelReplica {
                 .knowingUsers(Users::who, Users::scope)
                 .reportingCacheHits();
         scheduler.withPaging(() -> pagesExperts);
-        scheduler.growingChunks(() -> pagesExperts || world.usesDevices(stages.pipeline()));
+        scheduler.growingChunks(() -> pagesExperts);
+        scheduler.onDevices(() -> world.usesDevices(stages.pipeline()));
         scheduling = new NestedStateMachine<>(scheduler, context.clock(), this::carryOut);
         var host = new CacheHost();
         cache = new ExternalKvCache(number, stages, scheduler, context.mover(), bySession, context.clock(), host);
@@ -511,6 +512,10 @@ final class ModelReplica {
     }
 
     private void started(RequestState row) {
+        if (row.images != null && !row.images.isExact() && memory.exact()) {
+            memory = memory.inexact();
+            owner.reviewed();
+        }
         if (row.status == Status.QUEUED || row.status == Status.RESTORING_PREFIX) {
             row.status = Status.RUNNING;
         }

@@ -57,6 +57,35 @@ class RequestLifeTest extends ScriptedNodes {
     }
 
     @Test
+    void aPictureThatAGpuHasEncodedMakesAnAnswerInexactOnCpusToo() {
+        place(0);
+        feed(new EngineInput.Submit(new Request(
+                1,
+                "",
+                Request.Audience.STREAM,
+                Set.of(),
+                List.of(3, 3, 3),
+                1,
+                Sampling.GREEDY,
+                List.of(new PictureSpan(1, 1, Hash256.ZERO, false)),
+                Progress.NONE,
+                null,
+                List.of())));
+        feed(new EngineInput.ImagesEncoded(1, new ImageRows() {
+            @Override
+            public void rows(int from, int to, Sink sink) {}
+
+            @Override
+            public boolean isExact() {
+                return false;
+            }
+        }));
+        assertEquals("1 Finished LENGTH inexact", back().replaceFirst(".*; ", ""));
+        submit(2, 3, 1);
+        assertEquals("2 Finished LENGTH", back().replaceFirst(".*; ", ""));
+    }
+
+    @Test
     void anAnswerThatHasAllItsTokensOnlyEnds() {
         place(0);
         assertEquals("1 Accepted; 1 Finished LENGTH", resume(1, 3, 2, 2));

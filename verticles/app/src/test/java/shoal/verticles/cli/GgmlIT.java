@@ -206,6 +206,8 @@ class GgmlIT {
                 models::toString);
         assertAnswers(text, "full", "is out of memory, so its layers move to the CPU");
         assertAnswers(text, "asserts", "kernel.cpp:7: an assertion failed. The CPU computes");
+        assertAnswers(text, "nan", "has computed no finite numbers, so it adds this model's products in F32");
+        Files.createFile(directory.resolve("nan-again"));
         assertAnswers(text, "nan", "has computed no finite numbers, so its layers move to the CPU");
         // A crash after the trial ends one process, and not the next.
         for (String fault : List.of("crashes", "aborts")) {
@@ -239,6 +241,65 @@ class GgmlIT {
             Files.createFile(directory.resolve("vanishes"));
             assertCountsOn(answer.told().getFirst(), alone);
         }
+    }
+
+    /** Ubuntu 26.04 has ggml 0.9.11, which is found before the one of a later offer. */
+    @Test
+    void theNewestInstallationThatWorksWins() throws Exception {
+        model = TinyModels.file("qwen35");
+        for (String name : List.of("apt", "conda")) {
+            Files.createFile(
+                    installFaultyGgml(name, directory.resolve(name), "haswell").resolve("llama-server"));
+        }
+        Files.createFile(directory.resolve("apt/aged"));
+        testbed.variable(GgmlFiles.VARIABLE, "");
+        testbed.variable(
+                "PATH", directory.resolve("apt") + ":" + directory.resolve("conda") + ":" + System.getenv("PATH"));
+        Run newest = generate(TWIN);
+        assertFalse(newest.said().contains("lacks"), newest::said);
+
+        Files.createFile(directory.resolve("conda/lies"));
+        testbed.variable("XDG_CACHE_HOME", directory.resolve("other cache").toString());
+        Run older = generate(TWIN);
+        assertTrue(older.said().contains("lacks Gated DeltaNet before ggml 0.25.0"), older::said);
+        Run offer = testbed.on("desk").attempt("gpu");
+        assertTrue(
+                offer.said().replace('\n', ' ').contains("Its ggml is 0.9.11, so Qwen 3.5 and later stay on the CPU"),
+                offer::said);
+    }
+
+    /** conda-forge builds ggml without AVX, as its build for any x86-64 is. */
+    @Test
+    void aSlowCpuBackEndGetsNoExperts() throws Exception {
+        String name = "hf.co/ibm-granite/granite-3.1-1b-a400m-instruct:Q8_0";
+        PublishedModels.require(name);
+        model = Models.resolve(name, Environment.ofProcess());
+        testbed.variable(
+                GgmlFiles.VARIABLE, installFaultyGgml("ggml", directory, "x64").toString());
+        Files.writeString(directory.resolve("memory"), "1400");
+        Run run = generate(TWIN);
+        assertFalse(run.said().contains("the experts of"), run::said);
+        assertTrue(run.said().matches("(?s).*layers 0-\\d+ on " + TWIN + ".*, layers \\d+-23 on .*"), run::said);
+    }
+
+    @Test
+    void theDeviceEncodesAPicture() throws Exception {
+        String name = "smolvlm:256m";
+        PublishedModels.require(name);
+        installFaultyGgml();
+        var desk = testbed.on("desk").up("--set=compute.device=" + TWIN, "--set=coordinator.pictureTokens=64");
+        desk.command("pull", name);
+        JsonNode recorded = Checkout.recorded("pictures").get(0);
+        var question = new ChatApi.Question(
+                name,
+                recorded.path("question").asString(),
+                Checkout.trained(recorded.path("picture").asString()),
+                12);
+        ChatApi.send(desk, ChatApi.CHAT.path, ChatApi.CHAT.request(question).put("temperature", 0), reply -> {
+            assertTrue(reply.at("/choices/0/message/content").asString().matches("(?is).*ocean.*"), reply::toString);
+            assertFalse(reply.at("/shoal/exact").asBoolean(true));
+        });
+        desk.machine().awaitLog("ms on the GPU");
     }
 
     /** Without a given memory it would look at the machine's own settings too, and try the device again with their threads. */
@@ -277,18 +338,29 @@ class GgmlIT {
                         "--device=" + device);
     }
 
-    /** Its GPU is ggml's CPU back end under another name. */
     private void installFaultyGgml() throws Exception {
-        Path folder = Files.createDirectory(directory.resolve("ggml"));
+        testbed.variable(
+                GgmlFiles.VARIABLE,
+                installFaultyGgml("ggml", directory, "haswell").toString());
+    }
+
+    /**
+     * Returns the folder of an installation whose GPU is ggml's CPU back end under another name.
+     *
+     * @param faults the folder whose files name its faults
+     * @param processor for which its real CPU back end is built
+     */
+    private Path installFaultyGgml(String name, Path faults, String processor) throws Exception {
+        Path folder = Files.createDirectory(directory.resolve(name));
         try (InputStream source = GgmlIT.class.getResourceAsStream("/ggml/faulty.cpp")) {
             Files.copy(source, folder.resolve("faulty.cpp"));
         }
-        Run compiler = testbed.on("ggml")
+        Run compiler = testbed.on(name)
                 .launch(List.of(
                         "c++",
                         "-shared",
                         "-fPIC",
-                        "-DFAULTS=\"" + directory + "\"",
+                        "-DFAULTS=\"" + faults + "\"",
                         "-o",
                         "libggml-base.so.0",
                         "faulty.cpp",
@@ -296,10 +368,8 @@ class GgmlIT {
                         "-L" + GGML,
                         "-lggml-base"));
         assertEquals(0, compiler.awaitExit(), compiler::said);
-        for (String backend : List.of("cpu", "twin")) {
-            Files.createSymbolicLink(
-                    folder.resolve("libggml-" + backend + ".so"), GGML.resolve("libggml-cpu-haswell.so"));
-        }
-        testbed.variable(GgmlFiles.VARIABLE, folder.toString());
+        Files.createSymbolicLink(folder.resolve("libggml-cpu.so"), GGML.resolve("libggml-cpu-" + processor + ".so"));
+        Files.createSymbolicLink(folder.resolve("libggml-twin.so"), GGML.resolve("libggml-cpu-haswell.so"));
+        return folder;
     }
 }

@@ -3,8 +3,10 @@ package shoal.verticles.gpu;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import shoal.bridge.gpu.GgmlProvider;
 import shoal.bridge.internal.kernel.ggml.GpuHardware;
+import shoal.bridge.internal.kernel.ggml.OutdatedGgml;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.ggml.GgmlFiles;
@@ -15,8 +17,9 @@ import shoal.verticles.config.Variable;
  * What a machine does with its GPU. Finding that out blocks.
  *
  * @param name of the device if ggml has found it, and else of the hardware
+ * @param outdated null unless its ggml is too old for some models
  */
-public record GpuState(Kind kind, String name) {
+public record GpuState(Kind kind, String name, @Nullable OutdatedGgml outdated) {
     public enum Kind {
         /** There is none, or the settings ask for none. */
         NONE,
@@ -29,6 +32,10 @@ public record GpuState(Kind kind, String name) {
 
     private static final GpuState WITHOUT = new GpuState(Kind.NONE, "");
 
+    private GpuState(Kind kind, String name) {
+        this(kind, name, null);
+    }
+
     /** The state before any trial, if it is {@link Kind#LACKS_GGML}. */
     public static Optional<GpuState> lackingGgml(Map<String, String> variables, Profile.Compute compute) {
         return wanted(variables, compute)
@@ -39,7 +46,9 @@ public record GpuState(Kind kind, String name) {
     /** @param kernels the name of those that were opened for these settings. Their trials are remembered, so none runs here */
     public static GpuState of(Map<String, String> variables, Profile.Compute compute, String kernels) {
         if (kernels.contains(":")) {
-            return new GpuState(Kind.USED, kernels);
+            boolean isOfGgml = kernels.matches("(vulkan|metal|ggml):(?!CPU).*");
+            return new GpuState(
+                    Kind.USED, kernels, isOfGgml ? new GgmlProvider().outdated().orElse(null) : null);
         }
         if (!(wanted(variables, compute).orElse(null) instanceof String hardware)) {
             return WITHOUT;
@@ -82,7 +91,7 @@ public record GpuState(Kind kind, String name) {
     public String text() {
         return switch (kind) {
             case NONE -> "Shoal sees no GPU on this machine, or its settings ask for other kernels than ggml's.";
-            case USED -> "This machine computes on " + name + ".";
+            case USED -> "This machine computes on " + name + "." + (outdated == null ? "" : " " + outdated.text());
             case SLOWER ->
                 "The GPU works, but is slower than the CPU. To use it anyway: shoal config set device " + name;
             case UNUSABLE -> "This machine's " + name + " is idle, because ggml cannot use it. shoal doctor says why.";
@@ -93,7 +102,9 @@ public record GpuState(Kind kind, String name) {
     /** To follow the machine's name. */
     public Optional<String> warning() {
         return switch (kind) {
-            case NONE, USED, SLOWER -> Optional.empty();
+            case NONE, SLOWER -> Optional.empty();
+            case USED ->
+                Optional.ofNullable(outdated).map(_ -> "its ggml is too old for some models. Run there: shoal gpu");
             case UNUSABLE -> Optional.of("its " + name + " is idle. Run there: shoal doctor");
             case LACKS_GGML -> Optional.of("its " + name + " is idle. Run there: shoal gpu");
         };

@@ -154,7 +154,7 @@ final class ComputePart {
                 new ShardLoaderVerticle(environment, quic, bus, profile, files, host.experts()),
                 new GroupVerticle(
                         quic, bus, profile, files, new GroupHost(host.kernels(), host::findOpen, host::helped)),
-                new ProjectorVerticle(probed, bus, profile, files)));
+                new ProjectorVerticle(probed, bus, profile, files, host::encoderDevice)));
         BooleanSupplier inUse = () -> false;
         if (machine.has(Part.COURTESY) && profile.compute().givesWay()) {
             var courtesy = new CourtesyVerticle(

@@ -19,6 +19,7 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.internal.kernel.EncoderDevice;
 import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.internal.model.StageArithmetic;
 import shoal.bridge.kernel.KernelChoice;
@@ -240,6 +241,16 @@ public final class StageRegistry implements AutoCloseable {
 
     public Kernels kernels() {
         return kernels;
+    }
+
+    /** The device for pictures; null while any stage here is exact, since its answers would be so no longer. It blocks. */
+    public @Nullable EncoderDevice encoderDevice() {
+        List<Open> now = open;
+        return !now.isEmpty()
+                        && now.stream()
+                                .allMatch(each -> each.stage().arithmetic().dependsOnBatch())
+                ? kernels.encoderDevice()
+                : null;
     }
 
     /** As {@link #find}, but only once all its layers are here. It does not block. */

@@ -8,8 +8,11 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.internal.kernel.EncoderDevice;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.Projector;
@@ -37,10 +40,17 @@ public final class ProjectorVerticle extends VerticleBase {
     private final CommandBus bus;
     private final Profile profile;
     private final ModelFileStore store;
+    private final Supplier<@Nullable EncoderDevice> device;
     private volatile boolean stopped;
     private int waiting;
 
-    public ProjectorVerticle(PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store) {
+    public ProjectorVerticle(
+            PeerNetwork endpoint,
+            CommandBus bus,
+            Profile profile,
+            ModelFileStore store,
+            Supplier<@Nullable EncoderDevice> device) {
+        this.device = device;
         this.endpoint = endpoint;
         this.bus = bus;
         this.profile = profile;
@@ -108,12 +118,14 @@ public final class ProjectorVerticle extends VerticleBase {
         long begun = System.nanoTime();
         try (ModelFile file = ModelFile.open(path);
                 var projector = new Projector(file, profile.compute().threads())) {
+            projector.use(device.get());
             float[] vectors =
                     projector.encode(new Pixels(image.width(), image.height(), Frame.copy(image.rgb())), cancelled);
             LOG.info(
-                    "a picture of {} tokens took {} ms",
+                    "a picture of {} tokens took {} ms on the {}",
                     vectors.length / projector.config().vectorWidth(),
-                    (System.nanoTime() - begun) / 1_000_000);
+                    (System.nanoTime() - begun) / 1_000_000,
+                    projector.usesDevice() ? "GPU" : "CPU");
             return vectors;
         }
     }

@@ -8,6 +8,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.gpu.GgmlInstaller;
+import shoal.verticles.gpu.GgmlUpgrade;
 import shoal.verticles.gpu.GpuState;
 import shoal.verticles.machine.AdminClient;
 import shoal.verticles.machine.EnvironmentSettings;
@@ -55,11 +56,34 @@ public record GpuOffer(Environment environment, Path store) {
             GgmlInstaller.noteOffered(store);
             throw new IOException("No package manager here has ggml. " + GgmlInstaller.remedy(environment));
         }
+        return install(installer, "Install ggml with that?", isAgreed);
+    }
+
+    /** Offers a newer ggml if the present one is too old for some models. Returns false if it is not. */
+    public boolean offerUpgrade(boolean isAgreed) throws IOException, InterruptedException {
+        if (!(GgmlUpgrade.find(environment).orElse(null) instanceof GgmlUpgrade upgrade)) {
+            return false;
+        }
+        Terminal.printWrapped(environment, "This machine has a GPU. " + upgrade.text());
+        if (upgrade.installer() instanceof GgmlInstaller installer
+                && install(installer, "Install a newer one with that?", isAgreed)) {
+            // A process cannot load a second ggml.
+            Terminal.printWrapped(
+                    environment,
+                    GgmlUpgrade.find(environment).isEmpty()
+                            ? "Shoal uses it from its next start: shoal restart"
+                            : "That one is too old as well, or does not work here. Homebrew (brew.sh) has the newest.");
+        }
+        return true;
+    }
+
+    private boolean install(GgmlInstaller installer, String question, boolean isAgreed)
+            throws IOException, InterruptedException {
         installer.commands().forEach(command -> Terminal.printWrapped(environment, "  " + command));
         if (!isAgreed && !environment.isInteractive()) {
             throw new IOException("there is no terminal to ask on. shoal gpu --yes agrees to these commands.");
         }
-        boolean installs = isAgreed || Terminal.confirms(environment, "Install ggml with that?");
+        boolean installs = isAgreed || Terminal.confirms(environment, question);
         GgmlInstaller.noteOffered(store);
         if (!installs) {
             environment.println("Shoal will not ask again. To install it later: shoal gpu");

@@ -188,6 +188,7 @@ public final class ChatCommand implements Callable<Integer> {
                     environment,
                     () -> projectorOptions.find(named.model(), model.path()),
                     PictureInput.of(local.header()),
+                    local.kernels(),
                     computeOptions.threads(),
                     pictureTokens);
             if (projectorOptions.isNamed()) {

@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.model.text.Tokenizer;
@@ -37,6 +38,7 @@ final class ChatImages {
 
     private final Finder finder;
     private final PictureInput input;
+    private final Kernels kernels;
     private final int threads;
     private final int maxTokens;
     private final PictureMarks marks = new PictureMarks();
@@ -51,10 +53,12 @@ final class ChatImages {
 
     private final Environment environment;
 
-    ChatImages(Environment environment, Finder finder, PictureInput input, int threads, int maxTokens) {
+    ChatImages(
+            Environment environment, Finder finder, PictureInput input, Kernels kernels, int threads, int maxTokens) {
         this.environment = environment;
         this.finder = finder;
         this.input = input;
+        this.kernels = kernels;
         this.threads = threads;
         this.maxTokens = maxTokens;
     }
@@ -85,7 +89,7 @@ final class ChatImages {
         String name = attached.name;
         try (ModelFile weights = ModelFile.open(found);
                 var projector = new Projector(weights, threads)) {
-
+            projector.use(kernels.encoderDevice());
             var file = new ImageFile(attached.bytes);
             Picture image = file.seenBy(projector.config(), maxTokens);
             if (image.grid().tokens() >= room) {

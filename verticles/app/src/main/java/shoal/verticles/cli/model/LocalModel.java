@@ -150,6 +150,10 @@ public final class LocalModel implements AutoCloseable {
         }
     }
 
+    Kernels kernels() {
+        return kernels;
+    }
+
     private static Kernels kernels(@Nullable String name, boolean needsProcessor, int threads, int deviceLayers) {
         String fastest = needsProcessor ? KernelSettings.CPU : null;
         return KernelChoice.open(new KernelSettings(

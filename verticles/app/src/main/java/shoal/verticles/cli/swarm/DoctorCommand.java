@@ -28,6 +28,8 @@ import picocli.CommandLine.Option;
 import shoal.bridge.gpu.GgmlProvider;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.internal.kernel.ggml.GpuHardware;
+import shoal.bridge.internal.library.NumaNodes;
+import shoal.bridge.internal.library.PageInterleaving;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelChoice;
@@ -325,7 +327,9 @@ public final class DoctorCommand implements Callable<Integer> {
                 told.put("models", ggml.check(device.id()));
             }
         }
+        ggml.outdated().ifPresent(old -> findings.add(new Finding("ggml", Verdict.NOTE, old.text(), null)));
         if (!ggml.devices().isEmpty()) {
+            ggml.slowCpuBackEnd(threads).ifPresent(slow -> findings.add(new Finding("ggml", Verdict.NOTE, slow, null)));
             KernelChoice.Opened opened = KernelChoice.open(new KernelSettings(null, threads));
             opened.kernels().close();
             ok("--device auto", opened.provider());
@@ -374,6 +378,16 @@ public final class DoctorCommand implements Callable<Integer> {
                 "cores",
                 Runtime.getRuntime().availableProcessors() + ", of which "
                         + KernelSettings.defaults().threads() + " compute");
+        int nodes = NumaNodes.find(Path.of("/")).size();
+        if (nodes > 1 && PageInterleaving.isAllowed()) {
+            ok("NUMA", nodes + " nodes, over which a running machine spreads each model's weights");
+        } else if (nodes > 1) {
+            not(
+                    Verdict.NOTE,
+                    "NUMA",
+                    nodes + " nodes, and this process may not move weights between them",
+                    "Allow the system call move_pages, or keep Shoal on one node with --cpuset-cpus or numactl.");
+        }
     }
 
     private void memory() {

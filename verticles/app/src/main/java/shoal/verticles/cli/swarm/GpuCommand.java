@@ -43,7 +43,7 @@ public final class GpuCommand implements Callable<Integer> {
         var offer = new GpuOffer(environment, machine == null ? store.root() : machine.path());
         GpuState idle = GpuState.lackingGgml(environment.variables(), offer.savedSettings())
                 .orElse(null);
-        if (idle != null && !offer.make(idle, isAgreed)) {
+        if (idle == null ? offer.offerUpgrade(isAgreed) : !offer.make(idle, isAgreed)) {
             return CommandLine.ExitCode.OK;
         }
         if (machine == null || !machine.isRunning()) {

@@ -30,6 +30,9 @@ final class ImageEmbeddingCache {
 
         final Promise<float[]> vectors = Promise.promise();
 
+        /** False once a GPU may have made the vectors. */
+        boolean isExact = true;
+
         private Entry(long bytes, long fileBytes) {
             this.bytes = bytes;
             this.fileBytes = fileBytes;
@@ -55,6 +58,11 @@ final class ImageEmbeddingCache {
 
     ImageEmbeddingCache(long budgetBytes) {
         this.budgetBytes = budgetBytes;
+    }
+
+    /** Forgets what a GPU has encoded, so that answers are exact again without it. */
+    void dropInexact() {
+        entries.values().removeIf(entry -> !entry.isExact && !entry.isHeld());
     }
 
     /**

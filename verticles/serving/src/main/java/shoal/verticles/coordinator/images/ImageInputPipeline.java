@@ -17,6 +17,7 @@ import shoal.bridge.vision.PictureFeed;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.serving.ImageRows;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.JobMessage;
@@ -67,7 +68,14 @@ public final class ImageInputPipeline {
      * @param decoded fails if a file is damaged
      * @param release is to run once, when the request is over
      */
-    public record Held(Future<?> decoded, Future<PictureFeed> feed, Runnable release) {}
+    public record Held(Future<?> decoded, Future<ImageRows> rows, Runnable release) {}
+
+    private record Rows(PictureFeed feed, boolean isExact) implements ImageRows {
+        @Override
+        public void rows(int from, int to, Sink sink) {
+            feed.rows(from, to, sink::accept);
+        }
+    }
 
     public ImageInputPipeline(
             Environment environment,
@@ -112,6 +120,9 @@ public final class ImageInputPipeline {
         ProjectorConfig config = projector.config();
         PicturePrompt prompt = chat.prompt();
         long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
+        if (driver.ready() != null && !RemoteImageEncoding.mayUseGpu(driver)) {
+            cache.dropInexact();
+        }
         Map<Picture, ImageEmbeddingCache.Entry> entries = cache.hold(
                 Users.scope(user),
                 prompt.pictures(),
@@ -136,10 +147,12 @@ public final class ImageInputPipeline {
         return new Held(
                 Future.all(decoded),
                 Future.all(List.copyOf(vectors.values()))
-                        .map(_ -> new PictureFeed(
-                                prompt,
-                                image -> Objects.requireNonNull(vectors.get(image))
-                                        .result())),
+                        .map(_ -> new Rows(
+                                new PictureFeed(
+                                        prompt,
+                                        image -> Objects.requireNonNull(vectors.get(image))
+                                                .result()),
+                                entries.values().stream().allMatch(entry -> entry.isExact))),
                 () -> entries.values().forEach(ImageEmbeddingCache.Entry::release));
     }
 
@@ -148,8 +161,10 @@ public final class ImageInputPipeline {
         var frame = new Frame.EncodePicture(
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
         int values = image.grid().tokens() * projector.config().vectorWidth();
+        var remote = new RemoteImageEncoding(endpoint, driver, frame, values);
         lastEncoding = lastEncoding
-                .transform(_ -> new RemoteImageEncoding(endpoint, driver, frame, values).run(vertx, entry::isHeld))
+                .transform(_ -> remote.run(vertx, entry::isHeld))
+                .andThen(_ -> entry.isExact = remote.isExact())
                 .onComplete(entry.vectors);
         return lastEncoding;
     }

@@ -12,6 +12,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.serving.Coordinator;
+import shoal.codec.serving.Engine;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -34,6 +35,7 @@ final class RemoteImageEncoding {
     private final Promise<float[]> done = Promise.promise();
     private @Nullable Future<FrameStream> attempt;
     private @Nullable NodeId node;
+    private boolean isExact;
     private int idleChecks;
     private long advancedNanos;
 
@@ -51,6 +53,16 @@ final class RemoteImageEncoding {
             vertx.cancelTimer(timer);
             abandon();
         });
+    }
+
+    /** A node encodes on its GPU only if its stage is there. */
+    static boolean mayUseGpu(CoordinatorDriver driver) {
+        return driver.engine() instanceof Engine engine && engine.dependsOnBatch();
+    }
+
+    /** Whether the node that was asked last has encoded on its CPU for sure. */
+    boolean isExact() {
+        return isExact;
     }
 
     private void check(boolean wanted) {
@@ -75,6 +87,7 @@ final class RemoteImageEncoding {
         Future<FrameStream> opened = endpoint.connect(first).compose(peer -> peer.open(StreamKind.PICTURE));
         attempt = opened;
         node = first.id();
+        isExact = !mayUseGpu(driver);
         vectors.clear();
         Runnable lost = () -> {
             if (attempt == opened) {

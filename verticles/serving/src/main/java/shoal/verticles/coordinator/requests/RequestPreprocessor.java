@@ -306,11 +306,10 @@ public final class RequestPreprocessor {
         if (held == null) {
             return admission;
         }
-        held.feed()
-                .onComplete((feed, failure) -> driver.feed(
+        held.rows()
+                .onComplete((rows, failure) -> driver.feed(
                         failure == null
-                                ? new EngineInput.ImagesEncoded(
-                                        id, (from, to, sink) -> feed.rows(from, to, sink::accept))
+                                ? new EngineInput.ImagesEncoded(id, rows)
                                 : new EngineInput.Abort(id, ErrorCode.LOST, String.valueOf(failure.getMessage()))));
         // It is accepted once its images are decoded, so that its client is kept alive while the projector runs.
         return held.decoded().compose(_ -> admission);
