@@ -59,7 +59,6 @@ final class AgentsIT {
         for (String name : List.of("laptop", "attic")) {
             nodes.put(name, testbed.on(name).join(desk.invitation(store("desk")), store(name)));
         }
-        nodes.values().forEach(node -> node.awaitLine("the whole model is here"));
         url = desk.awaitLine("ready on ").page().toString();
     }
 
