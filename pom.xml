@@ -799,6 +799,8 @@
                   <exclude>shoal.codec.internal</exclude>
                   <exclude>shoal.bridge.internal</exclude>
                   <exclude>@shoal.codec.internal.Internal</exclude>
+                  <!-- An interface's records count as public, though no program can name this interface. -->
+                  <exclude>shoal.bridge.vision.VisionTower$Heads</exclude>
                 </excludes>
                 <onlyModified>true</onlyModified>
                 <ignoreMissingOldVersion>false</ignoreMissingOldVersion>
