@@ -6,8 +6,10 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
+import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.PreparedWeights;
@@ -131,8 +133,15 @@ public final class DeviceKernels implements Kernels {
 
     @Override
     public int layersThatFit(StageProgram program) {
+        return layersThatFit(program, DeviceMemory.NONE, StageNeeds.USUAL);
+    }
+
+    /** @hidden */
+    @Internal
+    @Override
+    public int layersThatFit(StageProgram program, DeviceMemory following, StageNeeds needs) {
         synchronized (device) {
-            return new StagePlan(program, device, matrices).layersThatFit();
+            return new StagePlan(program, device, matrices).layersThatFit(needs.wantedContext());
         }
     }
 

@@ -22,10 +22,9 @@ final class StagePlan {
 
     private static final int MAX_EXPERTS = 1_024;
 
-    /** The positions and tokens for which room is left when as many layers as fit are offloaded. */
-    private static final int ROOMY_POSITIONS = 4_096;
-
+    /** The tokens for which room is left when as many layers as fit are offloaded. */
     private static final int ROOMY_TOKENS = 512;
+
     private static final int ROOMY_SNAPSHOTS = 8;
 
     /** This part of the free memory stays for what else grows with the context: rotary angles and attention's partitions. */
@@ -100,17 +99,21 @@ final class StagePlan {
         }
     }
 
-    /** How many of the first layers fit, with room for a context and a prompt; all of them only if what follows fits too. */
-    int layersThatFit() {
+    /** How many of the first layers fit, with room for so many positions and a prompt; all of them only if what follows fits too. */
+    int layersThatFit(int positions) {
         int layers = Math.max(1, program.cache().layers());
-        long perLayer = (program.cache().bytesPerPosition() * ROOMY_POSITIONS
+        long perLayer = (program.cache().bytesPerPosition() * positions
                         + program.cache().snapshotBytes() * ROOMY_SNAPSHOTS)
                 / layers;
         // One layer's cache exists twice while it grows.
-        List<Long> needed = neededBytes(activationBytes() + perLayer, perLayer);
+        List<Long> needed = neededBytes(withScratch(activationBytes() + perLayer), withScratch(perLayer));
         return needed.getLast() <= device.freeBytes()
                 ? needed.size() - 1
                 : Math.min(needed.size() - 2, fitting(needed, device.freeBytes()));
+    }
+
+    private static long withScratch(long bytes) {
+        return bytes + Math.ceilDiv(bytes, SCRATCH_PART - 1);
     }
 
     /** The positions that the cache can grow to. Call it once the weights are on the device. */

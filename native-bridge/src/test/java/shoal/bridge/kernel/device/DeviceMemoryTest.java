@@ -15,10 +15,13 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
+import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
@@ -412,6 +415,17 @@ class DeviceMemoryTest {
                             && message.startsWith("this stage takes 0.0 MiB of device memory, paper:0 (Ledger) has"),
                     message);
             assertEquals(0, device.peak, "nothing was allocated");
+        }
+    }
+
+    /** Each layer's cache takes 256 bytes a position, and one of them exists twice while it grows. */
+    @ParameterizedTest
+    @CsvSource({"0, 3", "16384, 2", "24576, 1"})
+    void aChosenContextMovesLayers(int context, int layers) {
+        DeviceKernels kernels = new DeviceKernels(new Accounts(16 << 20, -1));
+        try (Arena arena = Arena.ofShared()) {
+            var needs = new StageNeeds(context, context, false);
+            assertEquals(layers, kernels.layersThatFit(program(kernels, arena), DeviceMemory.NONE, needs));
         }
     }
 

@@ -182,7 +182,6 @@ record CoordinatorLookups(
         return reach.getAsInt();
     }
 
-    /** Only a mixture's weights cross a device's bus for each chunk. */
     @Override
     public boolean usesDevices(Pipeline stages) {
         return stages.nodes().stream()
