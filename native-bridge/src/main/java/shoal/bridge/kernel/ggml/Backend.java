@@ -5,6 +5,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.Optional;
 import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.device.DeviceException;
+import shoal.codec.gguf.GgmlType;
 
 /** An open device, and the account of its memory. Only the {@link GgmlThread} calls it. */
 final class Backend implements AutoCloseable {
@@ -24,6 +25,7 @@ final class Backend implements AutoCloseable {
     private final long threadPool;
     private final boolean hasSiblings;
     private long usedBytes;
+    private long largestTensorBytes;
 
     /** The most work of one operation. Windows resets a driver after two seconds, and Linux after ten. Apple's GPUs and CPUs have no such limit. */
     double launchFlops;
@@ -92,6 +94,25 @@ final class Backend implements AutoCloseable {
                 DeviceMemory.desktopReserve(totalBytes),
                 DeviceMemory.desktopReserve(Long.MAX_VALUE) / (hasSiblings ? 2 : 1));
         return Math.max(0, Math.min(availableBytes, totalBytes) - (isAppleSilicon ? 0 : reserve));
+    }
+
+    /** Vulkan binds a limited range of a buffer, 128 MiB at least. ggml aborts at a write into a larger tensor. */
+    long largestTensorBytes() {
+        if (largestTensorBytes == 0) {
+            long mib = 0;
+            for (long step = 1 << 20; step > 0; step /= 2) {
+                mib += addsTensorsOf(mib + step) ? step : 0;
+            }
+            largestTensorBytes = mib == 0 ? Long.MAX_VALUE : mib << 20;
+        }
+        return largestTensorBytes;
+    }
+
+    private boolean addsTensorsOf(long mib) {
+        try (var probe = new Tensors(ggml, 2)) {
+            Tensor rows = probe.create(GgmlType.F32, (1 << 20) / Float.BYTES, mib);
+            return device.supports(probe.apply(Fn.ADD, rows, rows).address());
+        }
     }
 
     /** The bytes that may still be taken. */

@@ -23,7 +23,7 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
             case KEYS_AND_VALUES ->
                 Stream.generate(() -> tensors.create(
                                 GgmlType.valueOf(cacheType.name()), (long) part.heads() * part.size(), rows))
-                        .limit(2)
+                        .limit(planeCount(part))
                         .toList();
             case ROWS ->
                 List.of(tensors.create(cacheType == CacheType.F32 ? GgmlType.F32 : GgmlType.F16, part.size(), rows));
@@ -37,6 +37,10 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
             tensors.close();
             throw full;
         }
+    }
+
+    static int planeCount(CachePart part) {
+        return part.kind() == CachePart.Kind.KEYS_AND_VALUES ? 2 : 1;
     }
 
     /** Attention reads masked positions too, and no mask hides a NaN. */

@@ -109,7 +109,9 @@ final class StageBuffers implements AutoCloseable {
 
     /** The most that fit when it is alone. */
     long mostPositions() {
-        return new MemoryPlan(program, capacity, positions).mostPositions(leavesExperts);
+        return Math.min(
+                new MemoryPlan(program, capacity, positions).mostPositions(leavesExperts),
+                StageCache.mostPositions(program.cache(), device.largestTensorBytes()));
     }
 
     Sums sums() {
@@ -188,7 +190,7 @@ final class StageBuffers implements AutoCloseable {
         if (next.equals(share)) {
             return;
         }
-        cache.move(device, (layer, _) -> layer < next.layers() ? device : host);
+        cache.move(device, (part, _) -> part.layer() < next.layers() ? device : host);
         renewWeights();
         share = next;
         describe(List.of());
@@ -301,8 +303,8 @@ final class StageBuffers implements AutoCloseable {
         return share.passTokens();
     }
 
-    private Backend placeFor(int layer, long bytes) {
-        if (layer >= share.layers()) {
+    private Backend placeFor(CachePart part, long bytes) {
+        if (part.layer() >= share.layers() || bytes / PartTensors.planeCount(part) > device.largestTensorBytes()) {
             return host;
         }
         BooleanSupplier fits = () -> bytes <= device.room();

@@ -24,7 +24,7 @@ final class StageCache implements AutoCloseable {
     private final Map<Integer, PartTensors> parts = new HashMap<>();
 
     interface Placing {
-        Backend of(int layer, long bytes);
+        Backend of(CachePart part, long bytes);
     }
 
     /** @param beforeChange drops the graphs, which refer to its tensors */
@@ -44,6 +44,16 @@ final class StageCache implements AutoCloseable {
                 .sum();
     }
 
+    /** The positions for which no tensor of the pages grows beyond so many bytes. */
+    static long mostPositions(CacheShape shape, long tensorBytes) {
+        long planeBytes = shape.parts().stream()
+                .filter(part -> part.pool() == CachePart.Pool.PAGES)
+                .mapToLong(part -> part.blockBytes(shape.type()) / PartTensors.planeCount(part))
+                .max()
+                .orElse(1);
+        return (long) ((tensorBytes / planeBytes - PAGE_STEP) / GROWTH * CacheShape.PAGE_POSITIONS);
+    }
+
     /** Grows each part to the blocks that its pool has handed out. */
     void grow(ToIntFunction<CachePart.Pool> needed, Placing placing) {
         for (int index = 0; index < shape.parts().size(); index++) {
@@ -53,7 +63,7 @@ final class StageCache implements AutoCloseable {
                 beforeChange.run();
                 int step = part.pool() == CachePart.Pool.STATES ? 2 : PAGE_STEP;
                 int grown = Math.ceilDiv((int) (blocks * GROWTH), step) * step;
-                replace(index, placing.of(part.layer(), grown * part.blockBytes(shape.type())), grown);
+                replace(index, placing.of(part, grown * part.blockBytes(shape.type())), grown);
             }
         }
     }
@@ -62,7 +72,7 @@ final class StageCache implements AutoCloseable {
     void move(Backend from, Placing placing) {
         new TreeMap<>(parts).forEach((index, part) -> {
             if (part.backend() == from) {
-                Backend to = placing.of(shape.part(index).layer(), part.bytes());
+                Backend to = placing.of(shape.part(index), part.bytes());
                 if (to != from) {
                     beforeChange.run();
                     replace(index, to, part.blocks());

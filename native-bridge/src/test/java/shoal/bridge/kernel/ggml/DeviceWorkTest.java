@@ -258,6 +258,21 @@ public class DeviceWorkTest {
         }
     }
 
+    /** The cache's tensors stay within lavapipe's 128 MiB, and go to the host if a caller takes more positions all the same. */
+    public static void outgrowLargestTensor() {
+        try (var rig = new Rig(GgmlBuilds.VULKAN, "qwen3-tiny", FileType.F32, CacheType.F16, Long.MAX_VALUE)) {
+            float[] alone = rig.read(rig.stage.openSequence(), 1);
+            long fitting = (128 << 20) / (Short.BYTES * rig.recipe.kvHeads() * rig.recipe.headSize());
+            long most = rig.stage.compiled().mostPositions();
+            assertTrue(most > fitting / 2 && most < fitting, most + " of " + fitting);
+            for (long taken = 0; taken < fitting; taken += 100_000) {
+                rig.skip(rig.stage.openSequence(), 100_000);
+            }
+            assertClose(alone, rig.read(rig.stage.openSequence(), 1));
+            rig.kernels.requireNoFailure();
+        }
+    }
+
     private static void assertClose(float[] expected, float[] found) {
         double largest = IntStream.range(0, expected.length)
                 .mapToDouble(i -> Math.abs(expected[i]))

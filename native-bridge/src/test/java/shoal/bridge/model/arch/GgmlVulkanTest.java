@@ -78,6 +78,7 @@ class GgmlVulkanTest {
         whatDoesNotFitRunsOnTheCpu();
         DeviceSharesTest.takeTurns(GgmlBuilds.VULKAN, "arch/qwen3", 5e-2f);
         DeviceWorkTest.takeTurns(GgmlBuilds.VULKAN, "qwen3-tiny", CacheType.F16, 4);
+        DeviceWorkTest.outgrowLargestTensor();
         DevicePicturesTest.givesTheReferences(GgmlBuilds.VULKAN);
         assertArrayEquals(logits(false), logits(true));
         assertTrue(passed);
