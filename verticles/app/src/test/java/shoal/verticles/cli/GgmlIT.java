@@ -287,7 +287,9 @@ class GgmlIT {
         String name = "smolvlm:256m";
         PublishedModels.require(name);
         installFaultyGgml();
-        var desk = testbed.on("desk").up("--set=compute.device=" + TWIN, "--set=coordinator.pictureTokens=64");
+        var desk = testbed.on("desk")
+                .up("--set=compute.device=" + TWIN, "--set=coordinator.pictureTokens=64")
+                .awaitStart();
         desk.command("pull", name);
         JsonNode recorded = Checkout.recorded("pictures").get(0);
         var question = new ChatApi.Question(
