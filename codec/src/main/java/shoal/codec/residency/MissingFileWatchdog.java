@@ -36,6 +36,7 @@ final class MissingFileWatchdog {
         @Nullable Supply supply;
 
         boolean isAsking;
+        boolean awaitsSecondAnswer;
         long askNanos;
 
         /** The first and the last answer of the present kind. */
@@ -73,12 +74,26 @@ final class MissingFileWatchdog {
 
     void supplied(String file, Supply supply, long nowNanos) {
         if (watches.get(file) instanceof Watch watch) {
-            watch.firstNanos =
-                    watch.supply != null && watch.supply.kind() == supply.kind() ? watch.firstNanos : nowNanos;
+            boolean isNews = watch.supply == null || watch.supply.kind() != supply.kind();
+            watch.firstNanos = isNews ? nowNanos : watch.firstNanos;
+            watch.awaitsSecondAnswer =
+                    isNews && (supply.kind() == Supply.Kind.AWAY || supply.kind() == Supply.Kind.LOST);
+            if (watch.awaitsSecondAnswer) {
+                watch.askNanos = nowNanos + AGAIN_NANOS;
+            }
             watch.lastNanos = nowNanos;
             watch.supply = supply;
             watch.isAsking = false;
         }
+    }
+
+    /** A first answer comes between two beats if it had to wait for a silent machine. The second must not take two more. */
+    long deadlineNanos() {
+        return watches.values().stream()
+                .filter(watch -> watch.awaitsSecondAnswer && !watch.isAsking)
+                .mapToLong(watch -> watch.askNanos)
+                .min()
+                .orElse(Long.MAX_VALUE);
     }
 
     Supply supplyOf(String file) {

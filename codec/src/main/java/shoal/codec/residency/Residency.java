@@ -248,7 +248,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
 
     @Override
     public long deadlineNanos() {
-        return Math.min(beatNanos, neighbours.deadlineNanos());
+        return Math.min(beatNanos, Math.min(neighbours.deadlineNanos(), admissions.files.deadlineNanos()));
     }
 
     /** Each part reads the report that the one before has changed. */

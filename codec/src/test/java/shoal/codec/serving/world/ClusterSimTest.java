@@ -48,7 +48,13 @@ class ClusterSimTest {
     @SeedSource(
             value = 1000,
             quick = 100,
-            failed = {6625383418563472181L, -6701894284060066360L, -2706216937232035928L, -1619467149698609253L})
+            failed = {
+                6625383418563472181L,
+                -6701894284060066360L,
+                -2706216937232035928L,
+                -1619467149698609253L,
+                -8681142988514508941L
+            })
     void everyPromiseHolds(long seed) {
         assertHolds(seed);
     }
