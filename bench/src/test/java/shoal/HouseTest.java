@@ -1181,9 +1181,12 @@ class HouseTest {
         return Path.of(System.getProperty("shoal.repository", ".")).toAbsolutePath();
     }
 
-    /** The package {@code codec.internal.X} is the unreleased part of {@code codec.X}, and likewise in the bridge. */
+    /**
+     * The package {@code codec.internal.X} is the unreleased part of {@code codec.X}, and likewise in the bridge. Placement's released classes
+     * lie in {@code codec.pipeline}.
+     */
     private static String room(String packageName) {
-        return packageName.replaceFirst("^shoal\\.", "").replaceFirst("^(codec|bridge)\\.internal\\.", "$1.");
+        return packageName.replaceFirst("^shoal\\.", "").replace("codec.internal.placement", "codec.pipeline").replaceFirst("^(codec|bridge)\\.internal\\.", "$1.");
     }
 
     private static String targetOf(Dependency dependency) {

@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.internal.Internal;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +28,13 @@ public record Member(
         onDisk = Set.copyOf(onDisk);
     }
 
-    boolean has(LayerRange layers) {
+    /**
+     * Whether it need not fetch these layers.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean has(LayerRange layers) {
         return Stream.concat(loaded.stream(), onDisk.stream()).anyMatch(range -> range.contains(layers));
     }
 }

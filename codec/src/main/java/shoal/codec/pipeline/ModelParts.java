@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.internal.Internal;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
@@ -21,31 +22,64 @@ public record ModelParts(List<LayerRange> ranges, List<Long> bytes, CutCosts cut
         bytes = List.copyOf(bytes);
     }
 
-    IntStream within(LayerRange layers) {
+    /**
+     * The parts of these layers.
+     *
+     * @hidden
+     */
+    @Internal
+    public IntStream within(LayerRange layers) {
         return IntStream.range(0, ranges.size()).filter(part -> layers.contains(ranges.get(part)));
     }
 
-    long weights(LayerRange layers) {
+    /**
+     * The weights of these layers.
+     *
+     * @hidden
+     */
+    @Internal
+    public long weights(LayerRange layers) {
         return within(layers).mapToLong(bytes::get).sum();
     }
 
-    /** The weights of these parts, and the memory of one sequence in them. */
-    long memory(int firstPart, int lastPart) {
+    /**
+     * The weights of these parts, and the memory of one sequence in them.
+     *
+     * @hidden
+     */
+    @Internal
+    public long memory(int firstPart, int lastPart) {
         return weights(layers(firstPart, lastPart)) + cuts.contextBytes(firstPart, lastPart);
     }
 
-    /** The same for layers; 0 for those that are no whole part. */
-    long memory(LayerRange layers) {
+    /**
+     * The same for layers; 0 for those that are no whole part.
+     *
+     * @hidden
+     */
+    @Internal
+    public long memory(LayerRange layers) {
         int[] within = within(layers).toArray();
         return within.length == 0 ? 0 : memory(within[0], within[within.length - 1]);
     }
 
-    ModelParts withContext(int positions) {
+    /**
+     * The same model with a sequence of another length.
+     *
+     * @hidden
+     */
+    @Internal
+    public ModelParts withContext(int positions) {
         return new ModelParts(ranges, bytes, cuts.withPositions(positions), privacy);
     }
 
-    /** The longest sequence that these stages hold in so many bytes, at most as long as the costs count. */
-    int longestContext(List<LayerRange> stages, long memoryBytes) {
+    /**
+     * The longest sequence that these stages hold in so many bytes, at most as long as the costs count.
+     *
+     * @hidden
+     */
+    @Internal
+    public int longestContext(List<LayerRange> stages, long memoryBytes) {
         int low = 0;
         for (int high = cuts.positions(); low < high; ) {
             int middle = low + Math.ceilDiv(high - low, 2);
@@ -58,7 +92,13 @@ public record ModelParts(List<LayerRange> ranges, List<Long> bytes, CutCosts cut
         return low;
     }
 
-    LayerRange layers(int firstPart, int lastPart) {
+    /**
+     * The layers of these parts.
+     *
+     * @hidden
+     */
+    @Internal
+    public LayerRange layers(int firstPart, int lastPart) {
         return new LayerRange(
                 ranges.get(firstPart).first(), ranges.get(lastPart).last());
     }

@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.internal.Internal;
 import java.util.List;
 import shoal.codec.command.Result;
 
@@ -46,7 +47,13 @@ public record Offloading(long bytes, double speedup) {
         return layerBytes <= bytes ? 1 : 1 + (speedup - 1) * (layerBytes - bytes) / layerBytes;
     }
 
-    long nanos(long fittingNanos, long layerBytes) {
+    /**
+     * The time of these layers, from what it would be if they all fitted.
+     *
+     * @hidden
+     */
+    @Internal
+    public long nanos(long fittingNanos, long layerBytes) {
         return speedup == 1 ? fittingNanos : Math.round(fittingNanos * slowdown(layerBytes));
     }
 }

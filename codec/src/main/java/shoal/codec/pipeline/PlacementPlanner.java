@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.internal.placement.PlacementSearch;
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.nio.charset.StandardCharsets;

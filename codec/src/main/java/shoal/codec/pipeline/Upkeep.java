@@ -1,6 +1,6 @@
 package shoal.codec.pipeline;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import shoal.codec.internal.placement.PlacementReconciler;
 
 import java.time.Duration;
 import java.util.List;
@@ -16,26 +16,13 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
-import shoal.codec.pipeline.PipelineSetupJob.Phase;
 import shoal.codec.wire.ErrorCode;
 
 /**
  * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.
  *
- * <p>At most one {@link PipelineSetupJob} runs at a time, and it ends when a canary token has passed a new way:
- *
- * <pre>
- *   no way serves, a shard has no node:   GATHERING → PLANNING → CLEARING → LOADING → TRYING
- *   no way serves, spares have all:                                                   TRYING (one way after another)
- *   a node wants to leave:                            PLANNING →            LOADING → TRYING
- *   a node is slow, or a plan is better:                                    LOADING → TRYING
- * </pre>
- *
- * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares,
- * releases draining nodes, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
- *
- * <p>This class hands each event to the part that it concerns. {@link PipelinePlanPhase}, {@link PipelineLoadPhase} and {@link PipelineCanaryPhase} have the
- * phases, and {@link PipelineSetupOutcomes} the end; each calls only those after it.
+ * <p>At most one set-up of a pipeline runs at a time, and it ends when a canary token has passed a new way. During a move the old way serves
+ * until the new one is proven. Between set-ups, idle nodes load spares. Answers to abandoned set-ups are known by their tickets and epochs.
  */
 public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public static final Duration RETRY = Duration.ofSeconds(1);
@@ -48,18 +35,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
     public record Settings(
             int nodes, boolean spares, @Nullable Integer placedFor) {}
 
-    private final NodeRegistry registry = new NodeRegistry();
-    private final PlacementFailures failures = new PlacementFailures();
-    private final ReconcileContext turn;
-    private final PipelineRouteState routes;
-    private final LayerLoadController layers;
-    private final ContextCapacity room;
-    private final RebalanceTrigger rebalancing;
-    private final PipelineSetupOutcomes outcomes;
-    private final PipelineCanaryPhase canaryPhase;
-    private final PipelineLoadPhase loading;
-    private final PipelinePlanPhase planning;
-    private boolean working;
+    private final PlacementReconciler reconciler;
 
     /** @param answers a gauge of the answers that run or wait */
     public Upkeep(Settings settings, IntSupplier answers) {
@@ -68,16 +44,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** @param prefillsLongPrompt whether a move now would interrupt much work */
     public Upkeep(Settings settings, IntSupplier answers, BooleanSupplier prefillsLongPrompt) {
-        turn = new ReconcileContext(answers, prefillsLongPrompt);
-        routes = new PipelineRouteState(turn, settings.nodes());
-        layers = new LayerLoadController(turn, registry, routes, settings.spares());
-        room = new ContextCapacity(turn, registry, routes, layers);
-        rebalancing = new RebalanceTrigger(turn, registry, routes, settings.placedFor());
-        outcomes = new PipelineSetupOutcomes(turn, registry, routes, layers, failures, room, rebalancing);
-        canaryPhase = new PipelineCanaryPhase(turn, registry, routes, failures, outcomes);
-        loading = new PipelineLoadPhase(turn, registry, routes, layers, room, canaryPhase, outcomes);
-        planning = new PipelinePlanPhase(
-                turn, registry, routes, layers, failures, room, rebalancing, loading, canaryPhase, outcomes);
+        reconciler = new PlacementReconciler(settings, answers, prefillsLongPrompt);
     }
 
     /** The log line for a failure that is tried again after {@link #RETRY}. */
@@ -88,391 +55,95 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
 
     /** Returns the route that is ready now, or null. */
     public @Nullable Way ready() {
-        return routes.draining ? null : routes.serving;
+        return reconciler.ready();
     }
 
     /** Returns the route that accepts requests, because it is ready or a failover is under way; otherwise null. */
     public @Nullable Way accepting() {
-        return routes.serving != null || routes.draining ? ready() : routes.interrupted;
+        return reconciler.accepting();
     }
 
     /** Explains in a sentence why no route is ready. */
     public String whyNotReady() {
-        if (!awaited().isEmpty()) {
-            return awaited() + ".";
-        }
-        boolean hasFoundRoom = failures.lacksMemory() && routes.job != null && routes.job.phase == Phase.TRYING;
-        return Objects.requireNonNullElse(
-                hasFoundRoom ? null : failures.why(), "it waits for " + routes.waitingFor + ".");
+        return reconciler.whyNotReady();
     }
 
     /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
     public String awaited() {
-        return routes.job == null || routes.job.phase != Phase.LOADING || repeatsFailure()
-                ? ""
-                : layers.stageLoads().describe(routes.job.awaited);
+        return reconciler.awaited();
     }
 
     /** When the work on the next route last made progress: bytes came, layers were opened, or a stage computed. */
     public long advancedNanos() {
-        return routes.advancedNanos();
-    }
-
-    /** Whether the last attempt failed at a load, and the present one has come no further. */
-    private boolean repeatsFailure() {
-        return failures.wasLoad() && advancedNanos() <= turn.nowNanos() - 2 * PipelineLoadPhase.LOOK_AT_LOADS.toNanos();
+        return reconciler.advancedNanos();
     }
 
     /** Returns whether another node must join first, because the nodes are too few or have too little memory. */
     public boolean waitsForNodes() {
-        return working
-                && ready() == null
-                && (routes.draining
-                        || registry.working().size() < routes.needed
-                        || failures.lacksMemory() && (isStuck() || repeatsFailure()));
+        return reconciler.waitsForNodes();
     }
 
     /** Whether the last attempt found too little memory, and the present one has found no more. */
     public boolean lacksMemory() {
-        return isStuck() && failures.lacksMemory();
+        return reconciler.lacksMemory();
     }
 
     /** Whether it plans anew only because another model has taken a node's memory first. */
     public boolean wasOutrun() {
-        return failures.wasOutrun() && (routes.job == null || routes.job.phase != Phase.GATHERING);
+        return reconciler.wasOutrun();
     }
 
     /** Whether no route is in sight, as opposed to one whose layers are loading. */
     public boolean isStuck() {
-        return working
-                && ready() == null
-                && !registry.isGrowing(turn.nowNanos())
-                && (routes.job == null
-                        || routes.job.phase == Phase.GATHERING
-                        || routes.job.phase == Phase.PLANNING && failures.why() != null);
+        return reconciler.isStuck();
     }
 
     public boolean isPlanning() {
-        return routes.job != null && routes.job.phase == Phase.PLANNING;
+        return reconciler.isPlanning();
     }
 
     /** Returns the newest epoch that this or another coordinator has issued. */
     public Epoch epoch() {
-        return canaryPhase.newestEpoch();
+        return reconciler.epoch();
     }
 
     /** Returns the number of concurrent sequences that the placement is optimised for. */
     public int sequences() {
-        return rebalancing.sequences();
+        return reconciler.sequences();
     }
 
     /** The context that the planner found room for; 0 before the model is known. A node's own setting may allow less. */
     public int plannedContext() {
-        return layers.isModelKnown() ? layers.inventory().context() : 0;
+        return reconciler.plannedContext();
     }
 
     /** Whether only the memory of the stages limits their context, so that another placement can lengthen it. */
     public boolean isBoundByMemory() {
-        return room.isBoundByMemory();
+        return reconciler.isBoundByMemory();
     }
 
     /** False once nothing has changed and nothing was asked for a while. */
     public boolean looksForBetter() {
-        return rebalancing.deadlineNanos() != NEVER;
+        return reconciler.looksForBetter();
     }
 
     /**
-     * Whether a node has these layers loaded, and is to keep them. Its last report may be older than an unload.
+     * The machine behind this class, with what it has beyond the released members.
      *
      * @hidden
      */
     @Internal
-    public boolean keeps(NodeId node, LayerRange range) {
-        return layers.keeps(new LayerInventory.Holding(node, range));
-    }
-
-    /**
-     * Names the requests that placements are made for, if those are not all that run. At 0, the demand stays as it was.
-     *
-     * @hidden
-     */
-    @Internal
-    public void placeFor(IntSupplier requests) {
-        rebalancing.requests = requests;
-    }
-
-    /**
-     * Tells what is known of the swarm before its nodes come.
-     *
-     * @param nodes how many it has, on or off
-     * @param kinds as in {@link LikeSpeeds.Told}. One node of each kind gets layers, so that its speed becomes known
-     * @hidden
-     */
-    @Internal
-    public void expect(int nodes, Function<NodeId, String> kinds) {
-        registry.expected = nodes;
-        registry.kinds = kinds;
-    }
-
-    /**
-     * Tells which nodes give the same bits, before the model is found. A failover prefers a spare that does.
-     *
-     * @hidden
-     */
-    @Internal
-    public void preferAlike(BiPredicate<NodeId, NodeId> computeAlike) {
-        registry.computeAlike = computeAlike;
-    }
-
-    /**
-     * Whether the stages could get their tasks anew now, if no answer ran. A move or a leaving node comes first.
-     *
-     * @hidden
-     */
-    @Internal
-    public boolean mayRejoin() {
-        return routes.serving != null
-                && routes.job == null
-                && registry.leaving().isEmpty();
-    }
-
-    /**
-     * Whether the stages are to get their tasks anew, and only running answers are in the way.
-     *
-     * @hidden
-     */
-    @Internal
-    public boolean awaitsIdle() {
-        return mayRejoin() && room.awaitsIdle();
-    }
-
-    /**
-     * Whether the stages that serve are getting their tasks anew.
-     *
-     * @hidden
-     */
-    @Internal
-    public boolean isRejoining() {
-        return routes.serving != null
-                && routes.job != null
-                && routes.job.cut.equals(routes.serving.cut())
-                && routes.job.nodes.equals(routes.serving.nodes());
+    public PlacementReconciler reconciler() {
+        return reconciler;
     }
 
     @Override
     public List<UpkeepEffect> handle(UpkeepInput input, long now) {
-        turn.begin(now);
-        boolean needsOtherSpares = layers.followDemand();
-        switch (input) {
-            case UpkeepInput.Found(ModelParts parts, List<LayerRange> cut) -> {
-                layers.found(parts, cut);
-                routes.waitingFor = routes.needed + " node(s) to join";
-            }
-            case UpkeepInput.Inherit(List<LayerRange> cut, List<NodeId> nodes) -> {
-                layers.inherit(cut, nodes);
-                routes.needed = 1;
-            }
-            case UpkeepInput.Work() -> {
-                working = true;
-                tend();
-            }
-            case UpkeepInput.Rest() -> rest();
-            case UpkeepInput.Asked() -> rebalancing.unsettle();
-            case UpkeepInput.Outgrown() -> {
-                room.outgrown();
-                rebalancing.forgetRefused(); // A move that was not worth a pause may be now.
-                rebalancing.searchSoon();
-                tend();
-            }
-            case UpkeepInput.Room share -> shareChanged(share);
-            case UpkeepInput.Came(Member node) -> {
-                rebalancing.unsettle();
-                came(node);
-            }
-            case UpkeepInput.Described(Member node) -> tendIf(registry.has(node.id()) && layers.hasLostSpares(node));
-            case UpkeepInput.Silent(NodeId node) -> registry.remove(node);
-            case UpkeepInput.Went(NodeId node, String why) -> went(node, why);
-            case UpkeepInput.WantsToLeave(NodeId node) -> {
-                registry.leaves(node, true);
-                tend();
-            }
-            case UpkeepInput.Slow(NodeId node) -> tendIf(planning.slow(node));
-            case UpkeepInput.Doubted(NodeId node, String why) -> planning.doubted(node, why);
-            case UpkeepInput.Faulty(Epoch epoch) -> faulty(epoch);
-            case UpkeepInput.HeardOf(Epoch other) -> canaryPhase.heardOf(other);
-            case UpkeepInput.Planned plan -> tendIf(planning.planned(plan));
-            case UpkeepInput.NotPlanned refusal -> tendIf(planning.notPlanned(refusal));
-            case UpkeepInput.Fetching(NodeId node, var progress) -> {
-                if (routes.job != null && layers.stageLoads().heard(node, progress, routes.job.awaited, now)) {
-                    routes.advanced();
-                }
-            }
-            case UpkeepInput.Computing(Epoch epoch) -> canaryPhase.computing(epoch);
-            case UpkeepInput.Usable(long ticket) -> loading.usable(ticket);
-            case UpkeepInput.Loaded(long ticket) -> {
-                rebalancing.unsettle();
-                tendIf(loading.transferred(ticket, null));
-            }
-            case UpkeepInput.NotLoaded refusal -> tendIf(loading.transferred(refusal.ticket(), refusal));
-            case UpkeepInput.Passed(Epoch epoch) -> tendIf(canaryPhase.passed(epoch));
-            case UpkeepInput.Offered offer -> {
-                room.offered(offer);
-                tend();
-            }
-            case UpkeepInput.NotPassed(Epoch epoch, String why) -> tendIf(canaryPhase.notPassed(epoch, why));
-            case UpkeepInput.Tick() -> tick();
-        }
-        tendIf(needsOtherSpares);
-        return turn.effects();
+        return reconciler.handle(input, now);
     }
 
     @Override
     public long deadlineNanos() {
-        return Math.min(Math.min(routes.deadlineNanos(), layers.deadlineNanos()), rebalancing.deadlineNanos());
-    }
-
-    private void rest() {
-        turn.tellWaiting("");
-        working = false;
-        routes.clear();
-        failures.forgetLast();
-        if (layers.isModelKnown()) {
-            layers.inventory().clear();
-        }
-        turn.add(new UpkeepEffect.Watch(Set.of()));
-    }
-
-    private void came(Member node) {
-        if (working && !registry.has(node.id())) {
-            registry.arrived(turn.nowNanos());
-        }
-        registry.put(node);
-        registry.leaves(node.id(), false);
-        if (node.memoryBytes() == 0) {
-            layers.tidySoon();
-        }
-        turn.tellWaiting("");
-        if (layers.isModelKnown()) {
-            layers.inventory().forgiveFailures();
-        }
-        rebalancing.forgetRefused();
-        rebalancing.searchSoon();
-        routes.draining &= !registry.leaving().isEmpty();
-        routes.nodesChanged();
-        loading.returnTo(node.id());
-        tend();
-    }
-
-    private void went(NodeId node, String why) {
-        layers.pauseSpares();
-        registry.remove(node);
-        if (layers.isModelKnown()) {
-            layers.inventory().without(node);
-        }
-        routes.nodesChanged();
-        if (accepting() != null && registry.working().isEmpty()) {
-            turn.tellWaiting("the swarm waits for a node to join: its last one, " + node.toShortHex()
-                    + ", is lost. Start a node.");
-        }
-        String lost = "node " + node.toShortHex() + " is lost: " + why;
-        if (routes.serving != null && routes.serving.runsOn(node)) {
-            outcomes.interrupt(
-                    routes.serving,
-                    "node " + node.toShortHex() + ", which ran layers " + routes.serving.layersOf(node) + ", is lost: "
-                            + why);
-        } else {
-            turn.note(false, lost);
-        }
-        if (routes.job != null && routes.job.tried != null && routes.job.tried.runsOn(node)) {
-            if (routes.job.withAnswers) {
-                turn.add(new UpkeepEffect.Suspend(routes.job.tried, lost));
-            }
-            tendIf(canaryPhase.notPassed(routes.job.tried.epoch(), lost));
-        }
-        // A lost node will never answer its open transfers.
-        for (long ticket : layers.openAt(node)) {
-            tendIf(loading.transferred(ticket, new UpkeepInput.NotLoaded(ticket, lost, ErrorCode.LOST)));
-        }
-        if (routes.job != null
-                && routes.job.phase == Phase.LOADING
-                && !routes.job.moves
-                && routes.job.nodes.contains(node)) {
-            outcomes.abandon(lost); // The others' loads may take an hour, for a route that cannot be.
-        }
-        tend();
-    }
-
-    private void shareChanged(UpkeepInput.Room share) {
-        layers.setLean(share.lean());
-        if (share.differs()) {
-            room.shareChanged();
-        }
-        if (layers.isModelKnown()) {
-            layers.inventory().forgiveFailures();
-        }
-        if (lacksMemory()) {
-            routes.nodesChanged();
-        }
-        rebalancing.unsettle();
-        tend();
-    }
-
-    private void faulty(Epoch epoch) {
-        String why = "a stage, or a way between two machines, is gone";
-        if (routes.serving != null && routes.serving.epoch().equals(epoch)) {
-            outcomes.interrupt(routes.serving, why);
-            tend();
-        } else {
-            tendIf(canaryPhase.notPassed(epoch, why));
-        }
-    }
-
-    private void tick() {
-        routes.tick();
-        rebalancing.tick();
-        if (routes.job != null && turn.nowNanos() >= routes.job.deadlineNanos) {
-            routes.job.deadlineNanos = NEVER;
-            if (routes.job.phase == Phase.LOADING) {
-                routes.job.deadlineNanos = turn.after(PipelineLoadPhase.LOOK_AT_LOADS);
-                layers.stageLoads().forgetStrayReports(turn.nowNanos());
-                // After a failure, a node that has not told of any byte is likely to fail again.
-                if (!failures.wasUnableNode()
-                        && layers.stageLoads().mayBeOpening(routes.job.awaited, turn.nowNanos())) {
-                    routes.advanced();
-                }
-            } else if (routes.job.tried != null) {
-                tendIf(canaryPhase.notPassed(
-                        routes.job.tried.epoch(), "the canary token did not pass in time through " + routes.job.tried));
-            }
-        }
-        tend();
-    }
-
-    private void tendIf(boolean hasChanged) {
-        if (hasChanged) {
-            tend();
-        }
-    }
-
-    private void tend() {
-        if (!layers.isModelKnown() || !working) {
-            return;
-        }
-        layers.relieve();
-        planning.tend();
-        if (layers.inventory().standing().isWhole()
-                && (routes.job == null
-                        || routes.job.cut.equals(layers.inventory().cut()))) {
-            layers.makeSpares();
-        }
-        if (routes.job == null && routes.serving instanceof Way way) {
-            layers.tidyIfDue();
-            layers.unloadSurplus();
-            if (room.takeReasonToRejoin(way) instanceof String why) {
-                loading.move(way.cut(), way.nodes(), why);
-            } else if (turn.answers() > 0 || !registry.isGrowing(turn.nowNanos())) {
-                rebalancing.searchIfDue(way);
-            }
-        }
+        return reconciler.deadlineNanos();
     }
 }

@@ -1,5 +1,6 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.internal.Internal;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -25,7 +26,13 @@ public record Way(Epoch epoch, List<LayerRange> cut, List<NodeId> nodes) {
         return nodes.contains(node);
     }
 
-    String layersOf(NodeId node) {
+    /**
+     * Which layers a node runs, to be read.
+     *
+     * @hidden
+     */
+    @Internal
+    public String layersOf(NodeId node) {
         return IntStream.range(0, cut.size())
                 .filter(stage -> nodes.get(stage).equals(node))
                 .mapToObj(stage -> cut.get(stage).toString())

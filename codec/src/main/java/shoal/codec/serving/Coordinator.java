@@ -137,8 +137,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         this.world = world;
         succession = new Succession(world.self().id());
         upkeep = new Upkeep(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
-        upkeep.placeFor(() -> engine == null ? 0 : engine.demand());
-        upkeep.preferAlike(world::computeAlike);
+        upkeep.reconciler().placeFor(() -> engine == null ? 0 : engine.demand());
+        upkeep.reconciler().preferAlike(world::computeAlike);
         election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
         placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
     }
@@ -326,7 +326,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private void reviewPause() {
         boolean held = pause.holds();
-        boolean isDue = awaitsIdle && upkeep.mayRejoin() || upkeep.awaitsIdle() || held && upkeep.isRejoining();
+        boolean isDue = awaitsIdle && upkeep.reconciler().mayRejoin() || upkeep.reconciler().awaitsIdle() || held && upkeep.reconciler().isRejoining();
         pause.review(engine != null && isDue, nowNanos);
         if (engine != null && pause.holds() != held) {
             if (!held) {
@@ -495,7 +495,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 new CoordinatorEffect.Leads(term, inherited == null ? null : Provenance.ofJournal(inherited.order())));
         var begun = new Engine(world.nextId(), settings.engine(), world, journal, succession::term, nowNanos);
         engine = begun;
-        begun.replicas().useOnly(node -> usable.contains(node) && !leaving.contains(node), upkeep::keeps);
+        begun.replicas().useOnly(node -> usable.contains(node) && !leaving.contains(node), upkeep.reconciler()::keeps);
         requests = new NestedStateMachine<>(begun, () -> nowNanos, this::carryOut);
     }
 

@@ -22,10 +22,10 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.internal.pipeline.PlacementPolicy;
-import shoal.codec.internal.pipeline.PlacementPolicy.Node;
-import shoal.codec.internal.pipeline.PlacementPolicy.Occasion;
-import shoal.codec.internal.pipeline.PlacementPolicy.Settings;
+import shoal.codec.internal.placement.PlacementPolicy;
+import shoal.codec.internal.placement.PlacementPolicy.Node;
+import shoal.codec.internal.placement.PlacementPolicy.Occasion;
+import shoal.codec.internal.placement.PlacementPolicy.Settings;
 
 /** A model of 12.2 GB in 24 layers, whose usual context takes 0.8 GB and whose roomy one 6.4. */
 class PlacementPolicyTest {

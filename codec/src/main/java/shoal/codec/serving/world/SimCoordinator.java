@@ -86,7 +86,7 @@ final class SimCoordinator extends SimSurroundings {
                 ? new Coordinator.WarmUp(List.of(1, 2, 3), Long.MAX_VALUE, Duration.ofSeconds(4))
                 : null;
         state = new Coordinator(new Coordinator.Settings(engine, new Upkeep.Settings(1, true, null), warmUp), this);
-        state.upkeep().expect(scenario.isOffice() ? scenario.hosts().size() : 0, _ -> "");
+        state.upkeep().reconciler().expect(scenario.isOffice() ? scenario.hosts().size() : 0, _ -> "");
         nodes = new SimPlacement(host, this);
         journals = new SimJournals(host, this);
         calls = new SimStageCalls(host, this);

@@ -30,6 +30,12 @@ final class SimClients {
     /** The new tokens of all finished requests, in seconds that {@link #DESK} takes for one request at a time. */
     double work;
 
+    /** The longest that any answer has waited between two tokens. */
+    double longestPause;
+
+
+    private boolean isOver;
+
     /** One request, as its client sees it. */
     final class Answer {
         final List<Integer> tokens = new ArrayList<>();
@@ -47,11 +53,6 @@ final class SimClients {
 
     /** @param context that placements are made for */
     SimClients(List<Sizes.Hardware> machines, int context) {
-        this(machines, context, _ -> "");
-    }
-
-    /** @param kinds the processor of each machine */
-    SimClients(List<Sizes.Hardware> machines, int context, Function<NodeId, String> kinds) {
         cluster = new Cluster(
                 1,
                 _ -> new Scenario(
@@ -73,7 +74,7 @@ final class SimClients {
         cluster.sequences = 64;
         cluster.endTokens = Set.of();
         cluster.hosts.forEach(host -> host.start(host.number == 0));
-        leader().upkeep().expect(0, kinds);
+        
         cluster.simulation.runFor(Duration.ofSeconds(30));
     }
 
@@ -129,6 +130,7 @@ final class SimClients {
                             } else {
                                 answer.longestPause = Math.max(answer.longestPause, now() - begun - answer.seconds);
                             }
+                            longestPause = Math.max(longestPause, answer.tokens.isEmpty() ? 0 : now() - begun - answer.seconds);
                             answer.seconds = now() - begun;
                             answer.tokens.add(token.token().id());
                         }
@@ -192,7 +194,17 @@ final class SimClients {
         IntStream.range(0, conversations).forEach(_ -> converseForever(seeds));
     }
 
+    /** Lets the running conversations end. */
+    void endLoad() {
+        isOver = true;
+        while (leader().requestCount() > 0) {
+            runFor(10);
+        }
+    }
+
     private void converseForever(SplittableRandom seeds) {
-        converse(seeds.nextLong(), () -> converseForever(seeds));
+        if (!isOver) {
+            converse(seeds.nextLong(), () -> converseForever(seeds));
+        }
     }
 }

@@ -173,8 +173,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     /** The coordinator has begun, and has heard of no node yet. */
     void found(ServedModel known) {
         members.require(known.needs());
-        state().upkeep()
-                .expect(
+        state().upkeep().reconciler().expect(
                         expectedNodes,
                         id -> members.get(id) instanceof Result.Capabilities node ? PlacementService.kindOf(node) : "");
         cache.review();

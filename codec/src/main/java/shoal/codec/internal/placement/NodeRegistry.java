@@ -1,5 +1,7 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Member;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;

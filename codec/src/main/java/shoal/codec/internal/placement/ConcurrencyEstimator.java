@@ -1,4 +1,4 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
 import java.util.Arrays;
 

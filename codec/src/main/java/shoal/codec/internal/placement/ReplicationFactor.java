@@ -1,6 +1,6 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 

@@ -1,5 +1,6 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.LinkTimes;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.stream.IntStream;

@@ -1,9 +1,13 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.Standing;
 import java.util.List;
 import java.util.Set;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.PipelineSetupJob.Phase;
+import shoal.codec.internal.placement.PipelineSetupJob.Phase;
 
 /** Ends a pipeline's set-up: its route is put to use, or the set-up fails, or a loss overtakes it. */
 record PipelineSetupOutcomes(

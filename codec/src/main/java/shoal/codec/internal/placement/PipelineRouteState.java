@@ -1,6 +1,8 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.UpkeepEffect;
+import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;

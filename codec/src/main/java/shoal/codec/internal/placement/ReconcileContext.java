@@ -1,5 +1,7 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -7,7 +9,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 
 /**
- * What each part of {@link Upkeep}, the placement's reconciler, needs while one input is handled: the time, the load, and a place
+ * What each part of {@link PlacementReconciler} needs while one input is handled: the time, the load, and a place
  * for its effects.
  */
 final class ReconcileContext {

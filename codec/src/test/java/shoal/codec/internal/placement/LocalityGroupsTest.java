@@ -1,5 +1,6 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.LinkTimes;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;

@@ -1,5 +1,9 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.Privacy;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.ModelParts;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;

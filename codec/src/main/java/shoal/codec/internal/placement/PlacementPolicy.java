@@ -1,4 +1,4 @@
-package shoal.codec.internal.pipeline;
+package shoal.codec.internal.placement;
 
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,13 +1,16 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.PipelineSetupJob.Phase;
+import shoal.codec.internal.placement.PipelineSetupJob.Phase;
 
 /** The first phases of a pipeline's set-up: waits for nodes, and finds the next route among the spares or by asking for a plan. */
 record PipelinePlanPhase(

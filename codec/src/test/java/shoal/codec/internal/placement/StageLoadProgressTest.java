@@ -1,4 +1,4 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;

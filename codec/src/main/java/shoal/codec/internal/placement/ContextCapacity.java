@@ -1,11 +1,13 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.UpkeepInput;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.LayerInventory.Holding;
+import shoal.codec.internal.placement.LayerInventory.Holding;
 
 /** The longest context that the nodes have memory for, and when their stages must be set up anew to offer it. */
 final class ContextCapacity {

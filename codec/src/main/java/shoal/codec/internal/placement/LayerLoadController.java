@@ -1,5 +1,11 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Standing;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -14,7 +20,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.LayerInventory.Holding;
+import shoal.codec.internal.placement.LayerInventory.Holding;
 import shoal.codec.wire.Urgency;
 
 /** Orders loads and unloads, and keeps the {@link LayerInventory} true to their results. Idle nodes get spares, and what nothing needs is dropped. */

@@ -1,13 +1,15 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.UpkeepEffect;
+import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.PipelineSetupJob.Phase;
+import shoal.codec.internal.placement.PipelineSetupJob.Phase;
 
 /** The last phase of a pipeline's set-up: sends a canary token through one route after another, each under a new epoch. */
 final class PipelineCanaryPhase {

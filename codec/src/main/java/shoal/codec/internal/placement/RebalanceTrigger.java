@@ -1,6 +1,10 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import java.util.List;
@@ -8,7 +12,7 @@ import java.util.Objects;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.pipeline.LayerInventory.Holding;
+import shoal.codec.internal.placement.LayerInventory.Holding;
 
 /** Decides when a better placement is searched for, and whether the search's result is still of use. */
 final class RebalanceTrigger {

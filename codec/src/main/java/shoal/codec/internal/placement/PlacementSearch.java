@@ -1,5 +1,6 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Offloading;
 import java.nio.IntBuffer;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Private parts go to trusted nodes only. Since the first and the last part are private, the only route may be one
  * that returns to its first node, so that shape is then searched at any size.
  */
-final class PlacementSearch {
+public final class PlacementSearch {
     /** The most steps of one pass. A search takes some forty passes, and stays within a second. */
     private static final double MAX_STEPS = 4e6;
 
@@ -72,7 +73,7 @@ final class PlacementSearch {
      * @param slowest the nanoseconds of the busiest node
      * @param missing the bytes that nodes have to fetch
      */
-    record Route(int[] owners, long total, long slowest, long missing) {}
+    public record Route(int[] owners, long total, long slowest, long missing) {}
 
     /**
      * @param nanos the time per node and part
@@ -81,7 +82,7 @@ final class PlacementSearch {
      * @param memory the memory of each node
      * @param links one-way delays by sender and receiver, with an extra row and column for the coordinator
      */
-    PlacementSearch(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links) {
+    public PlacementSearch(long[][] nanos, long[][] held, long[] bytes, long[] memory, long[][] links) {
         this(nanos, held, bytes, memory, links, new LocalityGroups(links));
     }
 
@@ -113,20 +114,20 @@ final class PlacementSearch {
      * @param nanosBefore what a cut before each part adds to the link's time
      * @param contextBytes what a stage takes beside its weights, by its first part and the one after its last
      */
-    PlacementSearch withCuts(long[] nanosBefore, long[][] contextBytes) {
+    public PlacementSearch withCuts(long[] nanosBefore, long[][] contextBytes) {
         cutNanos = nanosBefore;
         context = contextBytes;
         return this;
     }
 
-    PlacementSearch withGpus(Offloading[] ofNodes) {
+    public PlacementSearch withGpus(Offloading[] ofNodes) {
         gpus = ofNodes;
         twin = twins();
         return this;
     }
 
     /** Only the trusted nodes may have the private parts. @param barred 1 for each part that a node may not hold, for any reason */
-    PlacementSearch withPrivacy(boolean[] trustedNodes, boolean[] privateParts, long[][] barred) {
+    public PlacementSearch withPrivacy(boolean[] trustedNodes, boolean[] privateParts, long[][] barred) {
         barredBefore = sums(barred);
         trusted = trustedNodes;
         privateBefore = sums(IntStream.range(0, parts)
@@ -137,18 +138,18 @@ final class PlacementSearch {
     }
 
     /** Returns whether the search is exhaustive. */
-    boolean isExact() {
+    public boolean isExact() {
         return exact && (exactReturns || nodes == 1);
     }
 
     /** Routes must use this node; -1 for any. */
-    PlacementSearch through(int node) {
+    public PlacementSearch through(int node) {
         must = node;
         return this;
     }
 
     /** Routes must not use this node. */
-    PlacementSearch without(int node) {
+    public PlacementSearch without(int node) {
         barredNode = node;
         return this;
     }
@@ -159,7 +160,7 @@ final class PlacementSearch {
      *
      * @param keep whether the missing bytes take priority over everything else
      */
-    @Nullable Route best(int sequences, boolean keep) {
+    public @Nullable Route best(int sequences, boolean keep) {
         this.keep = keep;
         // The slowest node says nothing about links, so it alone would send a token to a far site and back for a
         // slightly evener cut.

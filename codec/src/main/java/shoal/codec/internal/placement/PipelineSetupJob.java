@@ -1,6 +1,8 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
-import static shoal.codec.pipeline.ReconcileContext.NEVER;
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Upkeep;
+import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -11,9 +13,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.LayerInventory.Holding;
+import shoal.codec.internal.placement.LayerInventory.Holding;
 
-/** One attempt to set up a pipeline along a route through the nodes. {@link Upkeep} draws its phases. */
+/** One attempt to set up a pipeline along a route through the nodes. {@link PlacementReconciler} draws its phases. */
 final class PipelineSetupJob {
     enum Phase {
         GATHERING,

@@ -1,5 +1,10 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Standing;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -10,8 +15,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.LayerInventory.Holding;
-import shoal.codec.pipeline.PipelineSetupJob.Phase;
+import shoal.codec.internal.placement.LayerInventory.Holding;
+import shoal.codec.internal.placement.PipelineSetupJob.Phase;
 import shoal.codec.wire.ErrorCode;
 
 /** The middle phases of a pipeline's set-up: makes room on the nodes of a planned route, and has them load their stages. */

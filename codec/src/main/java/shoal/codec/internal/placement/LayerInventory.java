@@ -1,5 +1,12 @@
-package shoal.codec.pipeline;
+package shoal.codec.internal.placement;
 
+import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.Way;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.Privacy;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Standing;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
