@@ -55,6 +55,9 @@ public final class KvBackupIndex<P> {
         boolean isBegun;
         boolean isReleased;
 
+        /** Whether a stage that takes over counts on it. */
+        boolean isPromised;
+
         int first() {
             return runs.isEmpty() ? end : runs.getFirst().first;
         }
@@ -98,6 +101,15 @@ public final class KvBackupIndex<P> {
     /** How far the memory continues a sequence from this position; 0 if it begins later. */
     public int reach(Key key, int from) {
         return backups.get(key) instanceof Backup backup && backup.first() <= from ? backup.end : 0;
+    }
+
+    /** As {@link #reach}, for a stage that takes over. The backup then stays as it is, while any other can make room. */
+    public int promise(Key key, int from) {
+        int end = reach(key, from);
+        if (end > 0 && backups.get(key) instanceof Backup backup) {
+            backup.isPromised = true;
+        }
+        return end;
     }
 
     /** Where the memory's part of positions from..to-1 of a running sequence ends. A released backup may have other bits, and gives none. */
@@ -214,6 +226,7 @@ public final class KvBackupIndex<P> {
         bytes += size;
         for (Backup backup : backups.values()) {
             while (bytes > maxBytes
+                    && !backup.isPromised
                     && !backup.runs.isEmpty()
                     && (backup.runs.size() > 1 ? backup.runs.get(1).first : backup.end) <= backup.stored) {
                 unpin(List.of(backup.runs.removeFirst()));
@@ -221,7 +234,9 @@ public final class KvBackupIndex<P> {
         }
         if (bytes > maxBytes) {
             for (Key victim : backups.keySet().stream()
-                    .sorted(Comparator.comparing(mirrored::contains))
+                    .sorted(Comparator.comparing(
+                                    (Key each) -> backups.get(each) instanceof Backup backup && backup.isPromised)
+                            .thenComparing(mirrored::contains))
                     .toList()) {
                 if (bytes > maxBytes
                         && backups.get(victim) instanceof Backup backup
@@ -241,6 +256,10 @@ public final class KvBackupIndex<P> {
     public void stored(Key key, int positions, int asked) {
         Backup backup = isConnected(key.source()) ? open(key) : backups.get(key);
         if (backup == null || positions == asked && positions <= backup.stored) {
+            return;
+        }
+        if (positions > backup.end && backup.isPromised) {
+            backup.stored = backup.end;
             return;
         }
         if (positions < backup.first()) { // The disk has lost what the memory has given up.

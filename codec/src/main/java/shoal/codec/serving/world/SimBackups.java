@@ -142,7 +142,7 @@ final class SimBackups {
         return shelf.keys().stream()
                 .filter(key -> key.source().equals(sender.earlier) && shelf.reach(key, 0) > 0)
                 .limit(Result.HeldCopies.MAX_SESSIONS)
-                .collect(Collectors.toMap(KvBackupIndex.Key::session, key -> shelf.reach(key, 0)));
+                .collect(Collectors.toMap(KvBackupIndex.Key::session, key -> shelf.promise(key, 0)));
     }
 
     void leave(StageModel stage) {
@@ -231,7 +231,7 @@ final class SimBackups {
 
     int reach(StageModel stage, long session, int from) {
         return senders.get(stage) instanceof Sender sender
-                ? shelf.reach(new KvBackupIndex.Key(sender.earlier, session), from)
+                ? shelf.promise(new KvBackupIndex.Key(sender.earlier, session), from)
                 : 0;
     }
 

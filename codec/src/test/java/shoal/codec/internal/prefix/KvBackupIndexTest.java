@@ -80,6 +80,18 @@ class KvBackupIndexTest {
     }
 
     @Test
+    void aBackupThatAStageCountsOnOutlastsOtherPagesAndALateMirror() {
+        var other = new KvBackupIndex.Key(new KvBackupSource(8, SOURCE.layers(), SOURCE.sender()), 2);
+        var lost = new KvBackupIndex.Key(new KvBackupSource(9, SOURCE.layers(), SOURCE.sender()), 1);
+        shelf.add(lost, 0, 1024, 1024, () -> "lost");
+        assertEquals(1024, shelf.promise(lost, 0));
+        shelf.add(other, 0, 1536, 1536, () -> "other");
+        shelf.stored(lost, 2048, 2048);
+        assertEquals(1024, shelf.reach(lost, 0));
+        assertEquals(0, shelf.reach(other, 0));
+    }
+
+    @Test
     void anOlderSpareGetsNothingThatItWouldDrop() {
         queue.open(false, 2048);
         queue.grown(2, 1, 640, 650, 0);

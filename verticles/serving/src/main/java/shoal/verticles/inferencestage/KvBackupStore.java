@@ -215,12 +215,12 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
         nanosPerPosition.merge(stage, (double) nanos / positions, Math::min);
     }
 
-    /** The length to which a backup brings a stage that has the positions before the given one. */
+    /** The length to which a backup brings a stage that takes over, and has the positions before the given one. */
     private int reach(Key key, int from) {
         if (!(shapes.get(stages.get(key.source())) instanceof CacheShape shape)) {
             return 0;
         }
-        int pages = shelf.reach(key, from);
+        int pages = shelf.promise(key, from);
         int snapshot = snapshots.get(key) instanceof StateSnapshotBuffer state ? state.length() : 0;
         return !shape.needsSnapshots() ? pages : shape.pageBytes() == 0 || snapshot <= pages ? snapshot : 0;
     }
