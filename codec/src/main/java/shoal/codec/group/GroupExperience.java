@@ -1,18 +1,22 @@
 package shoal.codec.group;
 
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 
 /**
- * What running groups have shown of their helpers: which cannot be linked, and which do much less than their share. A verdict expires,
+ * What running groups have shown of their helpers: which cannot be linked, which do much less than their share, and which gain nothing. A verdict expires,
  * and lasts twice as long each time that it is repeated.
  */
 public final class GroupExperience {
@@ -29,8 +33,15 @@ public final class GroupExperience {
 
     static final int LAGGING_REPORTS = 6;
 
+    /** A group that is not faster than this, in percent of its leader alone, is not worth its memory and its traffic. */
+    private static final int LEAST_GAIN_PERCENT = 103;
+
+    /** Forming a group again may fetch gigabytes. */
+    static final long FRUITLESS_NANOS = Duration.ofMinutes(30).toNanos();
+
     private final Map<Assignment, Observed> observed = new HashMap<>();
     private final Map<Set<NodeId>, Verdict> unlinked = new HashMap<>();
+    private final Map<Set<NodeId>, Verdict> fruitless = new HashMap<>();
     private final Map<NodeId, Verdict> lagging = new HashMap<>();
     private final Set<Set<NodeId>> onceLinked = new HashSet<>();
     private final Map<LayerRange, Integer> exchanges = new HashMap<>();
@@ -48,6 +59,9 @@ public final class GroupExperience {
         final Map<Integer, Long> unlinkedSince = new HashMap<>();
         final Map<Integer, List<Double>> paces = new HashMap<>();
         List<Long> tokens = List.of();
+
+        /** The latest gains in percent, of reports with tokens between them. */
+        final ArrayDeque<Integer> gains = new ArrayDeque<>();
     }
 
     /** @param groups all that are ordered, each with the last word of those members that have answered */
@@ -63,8 +77,14 @@ public final class GroupExperience {
             GroupFigures figures = leader.figures();
             if (figures != null && figures.shares().size() == group.members().size()) {
                 exchanges.put(group.layers(), figures.exchanges());
-                if (group.serves().answers()) {
-                    judgeShares(group, figures, seen, nowNanos);
+                List<Long> before = seen.tokens;
+                seen.tokens = figures.tokens();
+                if (!before.isEmpty()
+                        && !before.getFirst().equals(figures.tokens().getFirst())) {
+                    judgeGain(group, figures, before, seen, nowNanos);
+                    if (group.serves().answers()) {
+                        judgeShares(group, figures, before, seen, nowNanos);
+                    }
                 }
             }
         });
@@ -109,12 +129,39 @@ public final class GroupExperience {
         return nowNanos - since.computeIfAbsent(rank, _ -> nowNanos);
     }
 
-    private void judgeShares(Assignment group, GroupFigures figures, Observed seen, long nowNanos) {
-        List<Long> before = seen.tokens;
-        seen.tokens = figures.tokens();
-        if (before.isEmpty() || before.getFirst().equals(figures.tokens().getFirst())) {
+    /** A leader computes alone whatever is faster so. Helpers that take part in most tokens without a gain in answers gain in prompts. */
+    private void judgeGain(Assignment group, GroupFigures figures, List<Long> before, Observed seen, long nowNanos) {
+        if (group.forced() || !seen.unlinkedSince.isEmpty() || !seen.fetchingSince.isEmpty()) {
             return;
         }
+        long all = figures.tokens().getFirst() - before.getFirst();
+        long helped = IntStream.range(1, before.size())
+                .mapToLong(rank -> figures.tokens().get(rank) - before.get(rank))
+                .max()
+                .orElse(0);
+        boolean decodesAlone = figures.shares().getFirst() == Deal.WHOLE;
+        if (decodesAlone && 2 * helped > all) {
+            seen.gains.clear();
+        } else if (figures.gainPercent() > 0) {
+            seen.gains.add(figures.gainPercent());
+        }
+        if (seen.gains.size() < LAGGING_REPORTS) {
+            return;
+        }
+        int sum = seen.gains.stream().mapToInt(Integer::intValue).sum();
+        seen.gains.remove();
+        if (sum < LEAST_GAIN_PERCENT * LAGGING_REPORTS) {
+            seen.gains.clear();
+            // One member too many can spoil a group, so its helpers go one by one.
+            int least = IntStream.range(1, group.members().size())
+                    .boxed()
+                    .min(Comparator.comparing(figures.shares()::get))
+                    .orElseThrow();
+            pass(fruitless, Set.of(group.leader(), group.members().get(least).id()), 0, nowNanos, FRUITLESS_NANOS);
+        }
+    }
+
+    private void judgeShares(Assignment group, GroupFigures figures, List<Long> before, Observed seen, long nowNanos) {
         Division planned = Division.asPlanned(group.deal());
         for (int rank = 1; rank < group.members().size(); rank++) {
             double kept = (double) figures.shares().get(rank) / planned.share(rank);
@@ -148,7 +195,21 @@ public final class GroupExperience {
 
     /** The leaders and helpers that are kept apart for now. */
     public Set<Set<NodeId>> unlinked(long nowNanos) {
-        return unlinked.entrySet().stream()
+        return holding(unlinked, nowNanos);
+    }
+
+    /**
+     * The leaders and helpers whose group has gained nothing.
+     *
+     * @hidden
+     */
+    @Internal
+    public Set<Set<NodeId>> fruitless(long nowNanos) {
+        return holding(fruitless, nowNanos);
+    }
+
+    private static Set<Set<NodeId>> holding(Map<Set<NodeId>, Verdict> verdicts, long nowNanos) {
+        return verdicts.entrySet().stream()
                 .filter(each -> each.getValue().holds(nowNanos))
                 .map(Map.Entry::getKey)
                 .collect(Collectors.toUnmodifiableSet());
@@ -169,6 +230,7 @@ public final class GroupExperience {
     public void retain(Set<NodeId> nodes) {
         lagging.keySet().retainAll(nodes);
         unlinked.keySet().removeIf(pair -> !nodes.containsAll(pair));
+        fruitless.keySet().removeIf(pair -> !nodes.containsAll(pair));
         onceLinked.removeIf(pair -> !nodes.containsAll(pair));
     }
 }

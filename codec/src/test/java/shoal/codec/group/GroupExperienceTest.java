@@ -11,6 +11,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -73,6 +75,38 @@ class GroupExperienceTest {
         links(again, "", ONE, TWO);
         assertEquals(1, experience.unlinked(again + 2 * FIRST_VERDICT_NANOS - 1).size());
         assertEquals(0, experience.unlinked(again + 2 * FIRST_VERDICT_NANOS).size());
+    }
+
+    /** The reported gain swings by 3 % around its mean, and the second helper has the smaller share. */
+    private void gains(int mean, int leadersShare, double helped) {
+        for (long tokens = 0; tokens <= 100L * LAGGING_REPORTS; tokens += 100) {
+            int percent = mean == 0 ? 0 : mean + (tokens % 200 == 0 ? 3 : -3);
+            int quarter = (Deal.WHOLE - leadersShare) / 4;
+            long theirs = (long) (helped * tokens);
+            var figures = new GroupFigures(
+                    List.of(leadersShare, 3 * quarter, quarter), List.of(tokens, theirs, theirs), 1, 1, 11, percent);
+            experience.observe(Map.of(GROUP, Map.of(LEADER, new Standing("", tokens, figures, List.of("", "")))), 0);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "82, 1024, 0.1, 1",
+        "98, 512, 1, 2",
+        "102, 512, 1, 2",
+        "104, 512, 1, 0",
+        "82, 1024, 0.9, 0",
+        "0, 512, 1, 0"
+    })
+    void aGroupThatGainsNeitherInAnswersNorInPromptsLosesAHelper(
+            int percent, int leadersShare, double helped, int rank) {
+        gains(percent, leadersShare, helped);
+        assertEquals(
+                rank == 0
+                        ? Set.of()
+                        : Set.of(Set.of(LEADER, GROUP.members().get(rank).id())),
+                experience.fruitless(GroupExperience.FRUITLESS_NANOS));
+        assertEquals(Set.of(), experience.fruitless(GroupExperience.FRUITLESS_NANOS + FIRST_VERDICT_NANOS));
     }
 
     @Test
