@@ -288,7 +288,7 @@ class HouseTest {
         may("codec.tracker", "codec.base", "codec.metainfo");
         may("codec.swarm", "codec.base", "codec.metainfo", "codec.wire");
         may("codec.swarm.world", "codec.metainfo", "codec.swarm");
-        may("codec.pipeline", "codec.base", "codec.prefix", "codec.wire");
+        may("codec.pipeline", "codec.base", "codec.member", "codec.prefix", "codec.wire");
         for (String user : List.of("codec.serving", "codec.serving.world")) {
             may(
                     user,
@@ -300,7 +300,7 @@ class HouseTest {
                     "codec.prefix",
                     "codec.wire");
         }
-        may("codec.serving", "codec.metainfo");
+        may("codec.serving", "codec.member", "codec.metainfo");
         may("codec.serving.world", "codec.expert", "codec.metainfo", "codec.serving", "codec.sim");
         may("bench.scale", "codec.gguf", "codec.pipeline", "codec.serving.world");
         for (String user :
@@ -452,7 +452,7 @@ class HouseTest {
         may("verticles.inferencestage", "codec.metainfo", "codec.swarm");
         may("verticles.driver", "codec.base");
         may("verticles.api.entrance", "verticles.driver", "codec.people");
-        may("verticles.order", "codec.base", "codec.wire", "verticles.peer");
+        may("verticles.order", "codec.base", "codec.member", "codec.wire", "verticles.peer");
         for (String user : List.of(
                 "bus",
                 "membership",
@@ -1186,7 +1186,10 @@ class HouseTest {
      * lie in {@code codec.pipeline}.
      */
     private static String room(String packageName) {
-        return packageName.replaceFirst("^shoal\\.", "").replace("codec.internal.placement", "codec.pipeline").replaceFirst("^(codec|bridge)\\.internal\\.", "$1.");
+        return packageName
+                .replaceFirst("^shoal\\.", "")
+                .replace("codec.internal.placement", "codec.pipeline")
+                .replaceFirst("^(codec|bridge)\\.internal\\.", "$1.");
     }
 
     private static String targetOf(Dependency dependency) {

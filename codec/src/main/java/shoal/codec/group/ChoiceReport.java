@@ -13,6 +13,8 @@ import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
@@ -27,6 +29,16 @@ public record ChoiceReport(
         PlacementPlanner.Question placement, GroupQuestion question, Function<NodeId, String> names) {
     /** @param running what the leaders of those chosen groups tell that run already */
     public Map<String, Object> of(GroupPlan chosen, Map<LayerRange, GroupMessage.Standing> running) {
+        return of(chosen, running, NodeSpeeds.ASSUMED_PROMPT_SPEEDUP);
+    }
+
+    /**
+     * @param promptSpeedup that the groups were chosen with
+     * @hidden
+     */
+    @Internal
+    public Map<String, Object> of(
+            GroupPlan chosen, Map<LayerRange, GroupMessage.Standing> running, double promptSpeedup) {
         List<NodeId> leaders = question.stages().stream()
                 .map(GroupQuestion.Stage::leader)
                 .distinct()
@@ -40,20 +52,21 @@ public record ChoiceReport(
         GroupPlan offer = chosen.hasGroups() ? chosen : GroupPlanner.offer(question);
         Map<String, Object> together = offer.hasGroups() ? together(offer, running) : new LinkedHashMap<>();
         if (!chosen.hasGroups()) {
-            together.put("why_not", whyNot(offer, plain));
+            together.put("why_not", whyNot(offer, plain, promptSpeedup));
         }
         together.put("left_out", leftOut(offer));
         report.put("together", together);
         return report;
     }
 
-    private String whyNot(GroupPlan offer, GroupPlan plain) {
+    private String whyNot(GroupPlan offer, GroupPlan plain, double promptSpeedup) {
         if (!offer.hasGroups()) {
             return "no node can help";
         } else if (offer.tokenNanos() >= GroupPlanner.FORMS_BELOW * plain.tokenNanos()) {
             return "it is not clearly faster";
         }
-        return GroupPlanner.plan(question.forOneSequence()).hasGroups()
+        return GroupPlanner.plan(new TensorParallelCostModel(question.forOneSequence(), promptSpeedup))
+                        .hasGroups()
                 ? "it is faster for one sequence (--sequences 1), but not for so many"
                 : "it would slow prompts down, and there is no memory to compute only answers together";
     }

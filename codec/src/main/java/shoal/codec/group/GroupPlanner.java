@@ -10,6 +10,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 
 /** Decides which stages of a pipeline are computed together, by whom, and when running groups are dealt anew (docs/operate/PLACEMENT.md). */
 public final class GroupPlanner {
@@ -34,35 +36,40 @@ public final class GroupPlanner {
 
     /** Plans for a pipeline that has no groups yet. Its groups serve the kinds of step that they make faster than the pipeline without them. */
     public static GroupPlan plan(GroupQuestion question) {
+        return plan(new TensorParallelCostModel(question));
+    }
+
+    static GroupPlan plan(TensorParallelCostModel cost) {
+        GroupQuestion question = cost.question;
         List<List<NodeId>> candidates = TensorParallelSearch.candidates(question);
-        GroupPlan all = forAnswers(question, Serves.ALL, candidates);
-        if (question.forced() || all.hasGroups() && promptPart(question, all) < STAYS_BELOW) {
+        GroupPlan all = forAnswers(cost, Serves.ALL, candidates);
+        if (question.forced() || all.hasGroups() && promptPart(cost, all) < STAYS_BELOW) {
             return all;
         }
-        GroupPlan answers = all.hasGroups() ? forAnswers(question, Serves.ANSWERS, candidates) : all;
+        GroupPlan answers = all.hasGroups() ? forAnswers(cost, Serves.ANSWERS, candidates) : all;
         if (answers.hasGroups()) {
             return answers;
         }
-        GroupPlan prompts = new TensorParallelSearch(question, Serves.PROMPTS, FORMS_BELOW)
-                .among(oneStageEach(question, candidates));
-        return prompts.hasGroups() && promptPart(question, prompts) < FORMS_BELOW ? prompts : answers;
+        GroupPlan prompts =
+                new TensorParallelSearch(cost, Serves.PROMPTS, FORMS_BELOW).among(oneStageEach(question, candidates));
+        return prompts.hasGroups() && promptPart(cost, prompts) < FORMS_BELOW ? prompts : answers;
     }
 
     /** The part of the plain pipeline's time that a prompt takes. */
-    static double promptPart(GroupQuestion question, GroupPlan plan) {
-        var cost = new TensorParallelCostModel(question);
-        return cost.promptNanos(plan.crews()) / cost.promptNanos(alone(question).crews());
+    static double promptPart(TensorParallelCostModel cost, GroupPlan plan) {
+        return cost.promptNanos(plan.crews())
+                / cost.promptNanos(alone(cost.question).crews());
     }
 
-    private static GroupPlan forAnswers(GroupQuestion question, Serves serves, List<List<NodeId>> candidates) {
-        GroupPlan shared = new TensorParallelSearch(question, serves, FORMS_BELOW).among(candidates);
+    private static GroupPlan forAnswers(TensorParallelCostModel cost, Serves serves, List<List<NodeId>> candidates) {
+        GroupQuestion question = cost.question;
+        GroupPlan shared = new TensorParallelSearch(cost, serves, FORMS_BELOW).among(candidates);
         if (question.forced() || question.sequences() == 1) {
             return shared;
         }
         // Several sequences keep several stages busy at once, and a node that is in two groups holds up both.
         GroupPlan alone = alone(question);
-        GroupPlan apart =
-                new TensorParallelSearch(question, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
+        GroupPlan apart = new TensorParallelSearch(cost, serves, FORMS_BELOW).among(oneStageEach(question, candidates));
         int sequences = question.sequences();
         GroupPlan best = apart.cost(sequences) <= alone.cost(sequences) ? apart : alone;
         return shared.cost(sequences) < Math.min(best.cost(sequences), FORMS_BELOW * alone.cost(sequences))
@@ -76,22 +83,34 @@ public final class GroupPlanner {
      * @param running one for each stage
      */
     public static GroupPlan plan(GroupQuestion question, List<Crew> running) {
-        GroupPlan fresh = plan(question);
+        return plan(question, running, NodeSpeeds.ASSUMED_PROMPT_SPEEDUP);
+    }
+
+    /**
+     * As {@link #plan(GroupQuestion, List)}, with what has been measured of prompts.
+     *
+     * @param promptSpeedup as {@link NodeSpeeds#promptSpeedup}
+     * @hidden
+     */
+    @Internal
+    public static GroupPlan plan(GroupQuestion question, List<Crew> running, double promptSpeedup) {
+        var cost = new TensorParallelCostModel(question, promptSpeedup);
+        GroupPlan fresh = plan(cost);
         if (running.stream().noneMatch(Crew::isGroup) || !isAllowed(question, running)) {
             return fresh;
         }
-        GroupPlan kept = new TensorParallelCostModel(question).plan(running);
-        boolean stays = question.forced() ? members(fresh).equals(members(kept)) : pays(question, kept);
+        GroupPlan kept = cost.plan(running);
+        boolean stays = question.forced() ? members(fresh).equals(members(kept)) : pays(cost, kept);
         int sequences = question.sequences();
         boolean better = fresh.cost(sequences) < REDEALS_BELOW * kept.cost(sequences)
                 || fresh.cost(sequences) <= kept.cost(sequences)
-                        && promptPart(question, fresh) < REDEALS_BELOW * promptPart(question, kept);
+                        && promptPart(cost, fresh) < REDEALS_BELOW * promptPart(cost, kept);
         return stays && !better ? kept : fresh;
     }
 
     /** The fastest groups for one sequence, even if they are slower than none. It has none only where no node can help. */
     public static GroupPlan offer(GroupQuestion question) {
-        return new TensorParallelSearch(question, Serves.ALL, Double.POSITIVE_INFINITY)
+        return new TensorParallelSearch(new TensorParallelCostModel(question), Serves.ALL, Double.POSITIVE_INFINITY)
                 .among(TensorParallelSearch.candidates(question));
     }
 
@@ -162,11 +181,11 @@ public final class GroupPlanner {
         return new TensorShardAssigner(question, Serves.ALL).overfull(crews).isEmpty();
     }
 
-    private static boolean pays(GroupQuestion question, GroupPlan plan) {
-        var cost = new TensorParallelCostModel(question);
+    private static boolean pays(TensorParallelCostModel cost, GroupPlan plan) {
+        GroupQuestion question = cost.question;
         boolean answers = plan.crews().stream()
                 .anyMatch(crew -> crew.isGroup() && crew.serves().answers());
-        return promptPart(question, plan) <= (answers ? 1 : STAYS_BELOW)
+        return promptPart(cost, plan) <= (answers ? 1 : STAYS_BELOW)
                 && plan.cost(question.sequences()) <= alone(question).cost(question.sequences())
                 && IntStream.range(0, plan.crews().size())
                         .filter(stage -> answers && plan.crews().get(stage).isGroup())

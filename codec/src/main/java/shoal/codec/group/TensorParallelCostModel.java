@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
 
 /** Predicts a group's time for a decode token and a prefill token near the start of a sequence, from the nodes' speeds and their links. */
@@ -24,22 +25,24 @@ final class TensorParallelCostModel {
     /** An Ethernet frame of 1,538 bytes carries 1,448 of TCP. */
     static final double FRAMING = 1538.0 / 1448;
 
-    /**
-     * A node prefills so many tokens of a prompt in the time of one of an answer. Nodes measure only the latter. This is a figure for many cores; with
-     * few it is lower, and a group gains more than predicted.
-     */
-    private static final double PROMPT_SPEEDUP = 8;
-
     /** The tokens of a short chunk of a prompt, which share each exchange's delay. */
     private static final int PROMPT_BATCH = 32;
 
-    private final GroupQuestion question;
+    final GroupQuestion question;
+
+    /** As {@link NodeSpeeds#promptSpeedup}. */
+    private final double promptSpeedup;
 
     /** @param exchangeNanos the part of it in which values travel */
     record Time(double nanos, double exchangeNanos) {}
 
     TensorParallelCostModel(GroupQuestion question) {
+        this(question, NodeSpeeds.ASSUMED_PROMPT_SPEEDUP);
+    }
+
+    TensorParallelCostModel(GroupQuestion question, double promptSpeedup) {
         this.question = question;
+        this.promptSpeedup = promptSpeedup;
     }
 
     double aloneNanos(int stage) {
@@ -61,9 +64,9 @@ final class TensorParallelCostModel {
     /** A prompt's token sends as many bytes as an answer's, and takes a fraction of its arithmetic. So it needs a faster link. */
     double promptNanos(int stage, Crew crew) {
         if (!crew.isGroup() || !crew.serves().prompts()) {
-            return aloneNanos(stage) / PROMPT_SPEEDUP;
+            return aloneNanos(stage) / promptSpeedup;
         }
-        ToDoubleFunction<Division> nanos = division -> computingNanos(stage, crew.members(), division) / PROMPT_SPEEDUP
+        ToDoubleFunction<Division> nanos = division -> computingNanos(stage, crew.members(), division) / promptSpeedup
                 + exchangeNanos(stage, crew.members(), division, PROMPT_BATCH);
         return Math.min(nanos.applyAsDouble(Division.asPlanned(crew.deal())), nanos.applyAsDouble(bySpeed(crew)));
     }

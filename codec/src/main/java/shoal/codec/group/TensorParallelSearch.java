@@ -33,11 +33,11 @@ final class TensorParallelSearch {
      * @param serves the helpers are picked for answers, unless they serve only prompts
      * @param worthwhile a stage gets a group if that takes less than this part of its leader's time
      */
-    TensorParallelSearch(GroupQuestion question, Serves serves, double worthwhile) {
+    TensorParallelSearch(TensorParallelCostModel cost, Serves serves, double worthwhile) {
         this.serves = serves;
-        this.question = question;
+        question = cost.question;
         this.worthwhile = worthwhile;
-        cost = new TensorParallelCostModel(question);
+        this.cost = cost;
         assigner = new TensorShardAssigner(question, serves);
     }
 

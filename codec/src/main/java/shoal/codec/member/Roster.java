@@ -12,6 +12,8 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.wire.Right;
 
 /**
@@ -211,5 +213,15 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
                     MemberFieldCodec.readList(in, "removed members", MAX_SERIALS, () -> in.readLong("serial"));
             return new Roster(version, charter.readLaterFields(in), members, Set.copyOf(removed));
         });
+    }
+
+    /**
+     * As {@link ControlPlane#isLarge}.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isLarge() {
+        return ControlPlane.isLarge(members.size());
     }
 }

@@ -8,6 +8,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.internal.Internal;
 
 /**
  * Places a model with the context that its costs ask for, or else with the longest that the nodes hold. Forecasts, plans, coordinators
@@ -126,6 +127,39 @@ public final class Fitting {
                         && Moving.score(roomy.plan()) <= ROOMY_SLOWDOWN * Moving.score(fit.plan())
                 ? roomy
                 : fit;
+    }
+
+    /**
+     * The same nodes with the cut of {@link PlacementPlanner#placeEvenly}, unless much more would have to be fetched for that.
+     *
+     * @hidden
+     */
+    @Internal
+    public static Fit evened(Fit fit) {
+        if (fit.plan().runs().size() < 2 || Moving.kind(fit) != MixturePlanner.Kind.LAYERS) {
+            return fit;
+        }
+        var even = new Fit(fit.cut(), PlacementPlanner.placeEvenly(fit.cut().question()), fit.mixture());
+        return Moving.fetchesMuchMore(even, fit) ? fit : even;
+    }
+
+    /**
+     * The fit's plan with each node's contribution.
+     *
+     * @hidden
+     */
+    @Internal
+    public static PlacementPlan explained(Fit fit) {
+        PlacementPlan best = PlacementPlanner.explain(fit.cut().question());
+        PlacementPlan own = fit.plan();
+        return new PlacementPlan(
+                own.placement(),
+                own.runs(),
+                own.tokenNanos(),
+                own.slowestNanos(),
+                own.sequences(),
+                best.notes(),
+                best.exact());
     }
 
     /** As {@link #place}, for a model that is not loaded yet. It uses the layers on the disks, unless another plan is clearly better. */

@@ -1,11 +1,11 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.Internal;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 
 /**
  * What {@link Upkeep} knows of a node.

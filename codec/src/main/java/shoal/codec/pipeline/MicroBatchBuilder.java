@@ -46,6 +46,9 @@ final class MicroBatchBuilder {
     /** A pipeline counts as several machines if they can work on so many micro-batches side by side. */
     private static final double LEAST_PARALLELISM = 1.67;
 
+    /** A backlog of short prompts is spread over so many micro-batches for each machine, so that their lengths change slowly. */
+    private static final int ROUNDS_OF_BACKLOG = 4;
+
     private static final int MOST_QUESTION_CREDIT = 2 * QUESTION;
 
     private final AdmittedSequences admitted;
@@ -153,15 +156,16 @@ final class MicroBatchBuilder {
     }
 
     /**
-     * Returns how many micro-batches should be in flight: one per stage, plus one if the links take longer than another
+     * Returns how many micro-batches should be in flight: one per machine, plus one if the links take longer than another
      * micro-batch, or if only prompts are running. A single stage gets a second chunk only if that saves time, because
      * a new request would wait for both.
      */
     int limit() {
+        int machines = cost.machines(stages);
         boolean oneMore = decoding() == 0
                 ? stages > 1 || partMicros < NEGLIGIBLE * cost.betweenMicros()
                 : cost.isKnown() && cost.fixedMicros() < cost.betweenMicros();
-        return oneMore ? stages + 1 : stages;
+        return oneMore ? machines + 1 : machines;
     }
 
     /** Sequences whose next token is awaited. */
@@ -346,25 +350,56 @@ final class MicroBatchBuilder {
         if (admitted.active().size() < QueueLimits.CROWD || !admitted.queue.hasOneUser()) {
             return false;
         }
-        int left = MOST_CHUNK / stages;
-        for (Sequence sequence : ready) {
-            int tokens = sequence.unsent();
-            if (tokens == 0 || sequences.contains(sequence)) {
-                continue;
-            }
-            if (tokens > Math.min(hasPart ? left : MOST_CHUNK, Math.min(room, unpaused(sequence)))
-                    || slices.size() == Slice.MAX_SLICES
-                    || !sequence.scores.areComplete()
-                    || !sequence.request.pictures().isEmpty()) {
+        int left = MOST_CHUNK / cost.machines(stages);
+        List<Sequence> prompts = ready.stream()
+                .filter(sequence -> sequence.unsent() > 0 && !sequences.contains(sequence))
+                .toList();
+        if (crowdedSpeed() instanceof PipelineSpeed speed) {
+            return !prompts.isEmpty() && isShort(prompts.getFirst()) && prefillEvenly(prompts, speed, left);
+        }
+        for (Sequence sequence : prompts) {
+            if (!isShort(sequence) || hasPart && sequence.unsent() > left) {
                 break; // The prompt keeps its turn.
             }
-            add(sequence, snapshots.forWork(sequence, slice(sequence, tokens)));
-            sequence.partTurn = turn;
-            left -= tokens;
-            hasPart = true;
-            stepMicros = 0; // The time of this micro-batch tells nothing about one chunk.
+            left -= addInBulk(sequence, sequence.unsent());
         }
         return hasPart;
+    }
+
+    /** Several machines would wait behind a whole prompt, so their micro-batches each get an equal part of the short prompts. */
+    private boolean prefillEvenly(List<Sequence> prompts, PipelineSpeed speed, int most) {
+        List<Sequence> all = prompts.stream()
+                .filter(this::isShort)
+                .sorted(Comparator.comparingInt(Sequence::unsent))
+                .toList();
+        int backlog = all.stream().mapToInt(Sequence::unsent).sum();
+        int left = Math.max(
+                all.getFirst().sizing.inCrowd(speed, sequences.size()),
+                Math.min(most, backlog / (ROUNDS_OF_BACKLOG * cost.machines(stages))));
+        for (Sequence sequence : all) {
+            if (left > 0 && isShort(sequence)) {
+                left -= addInBulk(sequence, Math.min(left, sequence.unsent()));
+            } else {
+                sequence.turn = ++turn; // A long prompt has the next turn.
+            }
+        }
+        return true;
+    }
+
+    /** Whether all that is left of a prompt could join this micro-batch. */
+    private boolean isShort(Sequence prompt) {
+        return prompt.unsent() <= Math.min(MOST_CHUNK, Math.min(room, unpaused(prompt)))
+                && slices.size() < Slice.MAX_SLICES
+                && prompt.scores.areComplete()
+                && prompt.request.pictures().isEmpty();
+    }
+
+    private int addInBulk(Sequence prompt, int tokens) {
+        add(prompt, snapshots.forWork(prompt, slice(prompt, tokens)));
+        prompt.partTurn = turn;
+        hasPart = true;
+        stepMicros = 0; // The time of this micro-batch tells nothing about one chunk.
+        return tokens;
     }
 
     /** A resumed answer's client waits in mid-sentence. So it goes first, like a refill, unless it is so long that others should not queue behind it. */
@@ -406,9 +441,10 @@ final class MicroBatchBuilder {
 
     /** The pipeline's speed, if so many requests share several machines that throughput counts for more than short steps; else null. */
     private @Nullable PipelineSpeed crowdedSpeed() {
-        return admitted.active().size() >= QueueLimits.CROWD && cost.pipeline.parallelism() >= LEAST_PARALLELISM
+        PipelineSpeed speed = admitted.active().size() >= QueueLimits.CROWD || cost.isSwarmCrowded.getAsBoolean()
                 ? cost.speed()
                 : null;
+        return speed != null && speed.parallelism() >= LEAST_PARALLELISM ? speed : null;
     }
 
     /** Looks up the time of the chosen decode steps. If none is known, they go without a chunk and are measured. */

@@ -1,6 +1,5 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.Internal;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
@@ -9,6 +8,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 
 /**
  * A model, cut as finely as it can be: its shard files, or the layers of an unsplit one. Each range that the methods take consists of

@@ -9,6 +9,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 
 /**
  * Decides whether running layers should move. A move costs time and traffic, and measurements are never exact, so the
@@ -29,10 +30,14 @@ public final class Moving {
      * and a late ping or a slightly faster node is no reason to send them again.
      */
     static boolean isWorthFetching(Fitting.Fit best, Fitting.Fit stored) {
-        return missingBytes(best) - missingBytes(stored) < NOTABLE_BYTES
+        return !fetchesMuchMore(best, stored)
                 || best.context() > stored.context()
                 || kind(best) != kind(stored)
                 || score(best.plan()) < WORTH * score(stored.plan());
+    }
+
+    static boolean fetchesMuchMore(Fitting.Fit one, Fitting.Fit other) {
+        return missingBytes(one) - missingBytes(other) >= NOTABLE_BYTES;
     }
 
     /** Whether so much has to travel for this plan that {@link #isWorthFetching} may say no. */
@@ -102,8 +107,13 @@ public final class Moving {
                                         > node.memoryBytes());
     }
 
-    /** Whether the present nodes hold their layers but not the context that the question counts, and the plan's do. */
-    private static boolean lengthensContext(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {
+    /**
+     * Whether the present nodes hold their layers but not the context that the question counts, and the plan's do.
+     *
+     * @hidden
+     */
+    @Internal
+    public static boolean lengthensContext(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {
         int positions = question.cuts().positions();
         return positions > 0
                 && !fits(question, now)

@@ -1,8 +1,8 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.Internal;
 import java.util.List;
 import shoal.codec.command.Result;
+import shoal.codec.internal.Internal;
 
 /**
  * A node's GPU. The node's speed is stated for layers that fit on it, and the CPU computes the others.

@@ -1,8 +1,14 @@
 package shoal.codec.pipeline;
 
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.pipeline.PipelineSpeed;
+import shoal.codec.wire.Frame;
 
 /**
  * Models the cost of a micro-batch in each stage and in the slowest one, and the least time spent on the links between
@@ -12,7 +18,16 @@ final class PipelineCostModel {
     private static final int ENOUGH = 8;
     private static final int WINDOW = 64;
 
-    final PipelineSpeedEstimator pipeline = new PipelineSpeedEstimator();
+    /** Until the stages are named, they count as one machine of an assumed speed. */
+    private static final List<Frame.StageEntry> UNNAMED =
+            List.of(new Frame.StageEntry(new NodeId(Hash256.ZERO), new LayerRange(0, 0)));
+
+    /** Whether the other pipelines have so many requests too that this one counts as crowded. */
+    BooleanSupplier isSwarmCrowded = () -> false;
+
+    private NodeSpeeds speeds = new NodeSpeeds();
+    private List<Frame.StageEntry> named = List.of();
+    private int machines;
 
     private final LinearCostModel slowest = new LinearCostModel();
     private List<LinearCostModel> stages = List.of();
@@ -62,8 +77,25 @@ final class PipelineCostModel {
         return seen >= ENOUGH;
     }
 
+    void runsOn(List<Frame.StageEntry> entries, NodeSpeeds table) {
+        named = entries;
+        speeds = table;
+        machines = (int) entries.stream().map(Frame.StageEntry::node).distinct().count();
+    }
+
+    /** The machines that so many stages lie on. A machine computes its stages in turn, so they add no parallelism. */
+    int machines(int stageCount) {
+        return named.size() == stageCount ? machines : stageCount;
+    }
+
+    void tellSpeeds(NodeSpeeds.Batch batch, List<Integer> micros, long nowNanos) {
+        if (named.size() == micros.size()) {
+            speeds.computed(named, batch, micros, nowNanos);
+        }
+    }
+
     PipelineSpeed speed() {
-        return pipeline.speed(isKnown() ? betweenMicros() : 0);
+        return speeds.of(named.isEmpty() ? UNNAMED : named, isKnown() ? betweenMicros() : 0);
     }
 
     /** Of each stage, in their order. */

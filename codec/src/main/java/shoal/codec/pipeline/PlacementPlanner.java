@@ -1,6 +1,5 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.placement.PlacementSearch;
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.nio.charset.StandardCharsets;
@@ -18,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.placement.PlacementSearch;
+import shoal.codec.internal.placement.SparePlanner;
 
 /**
  * Assigns a model's parts to nodes. {@link PlacementSearch} finds the best consecutive ranges from each part's cost on each
@@ -31,6 +33,9 @@ public final class PlacementPlanner {
     public static final long ASSUMED_BYTES_PER_SECOND = 8_000_000_000L;
 
     private static final long ASSUMED_BYTES_PER_MICRO = ASSUMED_BYTES_PER_SECOND / 1_000_000;
+
+    /** An even cut may lengthen a lone token by this factor. */
+    private static final double EVEN_SLOWDOWN = 1.035;
 
     /** A coordinator that is equally far from all nodes. */
     private static final NodeId ELSEWHERE = new NodeId(Hash256.sha256("coordinator".getBytes(StandardCharsets.UTF_8)));
@@ -188,11 +193,27 @@ public final class PlacementPlanner {
             return among(candidates.stream().map(as).toList());
         }
 
+        /**
+         * The same problem for another number of sequences.
+         *
+         * @hidden
+         */
+        @Internal
+        public Question withSequences(int count) {
+            return new Question(partBytes, candidates, coordinator, links, count, keep, cuts, privacy);
+        }
+
         Question keeping() {
             return new Question(partBytes, candidates, coordinator, links, sequences, true, cuts, privacy);
         }
 
-        Question withContext(int positions) {
+        /**
+         * The same problem with room for another context.
+         *
+         * @hidden
+         */
+        @Internal
+        public Question withContext(int positions) {
             return new Question(
                     partBytes, candidates, coordinator, links, sequences, keep, cuts.withPositions(positions), privacy);
         }
@@ -250,7 +271,7 @@ public final class PlacementPlanner {
      * @throws NoPlacementException if the nodes cannot hold all parts
      */
     public static PlacementPlan place(Question question) {
-        return solve(question, false);
+        return solve(question, false, false);
     }
 
     /**
@@ -259,7 +280,18 @@ public final class PlacementPlanner {
      * @throws NoPlacementException as {@link #place}
      */
     public static PlacementPlan explain(Question question) {
-        return solve(question, true);
+        return solve(question, true, false);
+    }
+
+    /**
+     * As {@link #place}. A lone sequence's nodes then divide the layers as evenly as they can without slowing it much.
+     * That speeds up its prompts, and further requests.
+     *
+     * @hidden
+     */
+    @Internal
+    public static PlacementPlan placeEvenly(Question question) {
+        return solve(question, false, question.sequences() == 1 && !question.keep());
     }
 
     /** Evaluates an existing placement under these costs. Its nodes must be candidates. */
@@ -272,7 +304,7 @@ public final class PlacementPlanner {
                 "no node is here to run layers. Start one with: shoal node --bootstrap HOST:PORT");
     }
 
-    private static PlacementPlan solve(Question question, boolean withNotes) {
+    private static PlacementPlan solve(Question question, boolean withNotes, boolean evenly) {
         if (question.candidates().isEmpty()) {
             throw nobody();
         }
@@ -311,17 +343,32 @@ public final class PlacementPlanner {
             if (route == null) {
                 throw tooLittleMemory(question, open, free);
             }
+            List<Candidate> owners = evenly ? evened(question, open, route, free) : owners(route, free);
             for (int i = 0; i < open.size(); i++) {
-                placed.get(open.get(i)).add(free.get(route.owners()[i]).id());
+                placed.get(open.get(i)).add(owners.get(i).id());
             }
             exact &= costs.search().isExact();
             notes = withNotes ? notes(question, costs, route, free) : List.of();
         }
-        new SpareLayerAssigner(question.partBytes(), placed, question.privacy())
-                .give(free.stream()
-                        .filter(node -> placed.stream().noneMatch(nodes -> nodes.contains(node.id())))
-                        .toList());
+        SparePlanner.addSpares(question, placed);
         return predicted(question, new Placement(placed), notes, exact);
+    }
+
+    private static List<Candidate> owners(PlacementSearch.Route route, List<Candidate> nodes) {
+        return Arrays.stream(route.owners()).mapToObj(nodes::get).toList();
+    }
+
+    private static List<Candidate> evened(
+            Question question, List<Integer> open, PlacementSearch.Route route, List<Candidate> free) {
+        List<Candidate> owners = owners(route, free);
+        List<Candidate> used =
+                question.candidates().stream().filter(owners::contains).toList();
+        return used.size() > 1
+                        && new Costs(question, open, used).search().evener(route, (long)
+                                        (EVEN_SLOWDOWN * route.total()))
+                                instanceof PlacementSearch.Route even
+                ? owners(even, used)
+                : owners;
     }
 
     /**

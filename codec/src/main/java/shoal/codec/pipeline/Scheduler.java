@@ -23,6 +23,7 @@ import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.pipeline.KvConnector;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.internal.pipeline.SchedulerLoad;
 import shoal.codec.wire.ErrorCode;
@@ -918,7 +919,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.copied(
                         stage, sent == null ? 0 : sent.worthTaking(sequence.id(), cost), admitted.pool.hasState(stage));
             }
-            sequence.refill(FailedOverStageRange.join(sequence.refill, groups));
+            // What an earlier stand-in lacked may name stages that a new cut does not have.
+            sequence.refill(fresh.size() == stages ? groups : FailedOverStageRange.join(sequence.refill, groups));
             if (!sequence.isRefilled()) {
                 admitted.connector.consider(sequence);
             }
@@ -1039,7 +1041,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             hops.add(between, stages + 1);
         }
         int depth = MicroBatch.depth(batch.slices);
-        cost.pipeline.learn(batch.tokens, depth, result.busyMicros());
+        cost.tellSpeeds(
+                new NodeSpeeds.Batch(batch.tokens, result.tokens().size(), depth), result.busyMicros(), nowNanos);
         load.add(batch.tokens, depth, batch.scores(), result.busyMicros());
     }
 

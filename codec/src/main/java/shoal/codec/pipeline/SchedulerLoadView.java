@@ -2,11 +2,13 @@ package shoal.codec.pipeline;
 
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.NodeId;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.pipeline.PipelineSpeed;
 import shoal.codec.internal.pipeline.SchedulerLoad;
+import shoal.codec.wire.Frame;
 
 /** Reads a scheduler's {@link SchedulerLoad} from its table of sequences. */
 final class SchedulerLoadView implements SchedulerLoad {
@@ -80,8 +82,13 @@ final class SchedulerLoadView implements SchedulerLoad {
     }
 
     @Override
-    public @Nullable PipelineSpeed speed() {
-        return cost.pipeline.isMeasured() ? cost.speed() : null;
+    public PipelineSpeed speed() {
+        return cost.speed();
+    }
+
+    @Override
+    public void crowdedIf(BooleanSupplier isSo) {
+        cost.isSwarmCrowded = isSo;
     }
 
     /** It is the one with the least left. Answers and queues keep their bounds only while the stages compute alone. */
@@ -106,8 +113,8 @@ final class SchedulerLoadView implements SchedulerLoad {
     }
 
     @Override
-    public void runsOn(List<NodeId> nodes) {
-        cost.pipeline.runsOn(nodes);
+    public void runsOn(List<Frame.StageEntry> stages, NodeSpeeds speeds) {
+        cost.runsOn(stages, speeds);
     }
 
     @Override

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.wire.Frame;
 
@@ -34,6 +35,8 @@ import shoal.codec.wire.Frame;
  * <p>Older versions have no leases. Among them the later term wins.
  */
 public final class Succession implements Machine<Succession.Input, Succession.Effect> {
+    private static final int MOST_POLLED = 5;
+
     /** What can happen. */
     public sealed interface Input {
         /** @param works whether to work without looking for others first */
@@ -229,13 +232,23 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     /** Returns the nodes on whose next word a decision waits. Of many that still back another it names a few, and the next when those yield. */
     public Set<NodeId> awaited(long nowNanos) {
+        return awaited(nowNanos, ControlPlane.isLarge(witnesses.size()));
+    }
+
+    /**
+     * The same, for a coordinator that knows the swarm's size.
+     *
+     * @hidden
+     */
+    @Internal
+    public Set<NodeId> awaited(long nowNanos, boolean isLarge) {
         boolean decides = isWorking() || state == State.LOOKING && nowNanos >= patientUntil;
         var awaited = new HashSet<NodeId>();
         int polled = 0;
         for (Map.Entry<NodeId, Witness> each : decides ? witnesses.entrySet() : Set.<Map.Entry<NodeId, Witness>>of()) {
             Witness witness = each.getValue();
-            boolean holdsUp = isWorking() || holder(witness) != null || witnesses.size() <= ControlPlane.SMALL_SWARM;
-            if (!mayUse(each.getKey()) && (!witness.fresh() || holdsUp && polled++ < ControlPlane.SMALL_SWARM)) {
+            boolean holdsUp = isWorking() || holder(witness) != null || !isLarge;
+            if (!mayUse(each.getKey()) && (!witness.fresh() || holdsUp && polled++ < MOST_POLLED)) {
                 awaited.add(each.getKey());
             }
         }

@@ -1,22 +1,14 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.placement.PlacementReconciler;
-
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
-import java.util.Set;
-import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.Machine;
-import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
-import shoal.codec.wire.ErrorCode;
+import shoal.codec.internal.placement.PlacementReconciler;
 
 /**
  * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.

@@ -1,6 +1,5 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.Internal;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -8,6 +7,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 
 /**
  * The stages of a pipeline. Each way that is tried has an epoch of its own.

@@ -3,6 +3,8 @@ package shoal.codec.residency;
 import java.util.List;
 import java.util.Optional;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
@@ -38,5 +40,15 @@ public record Inventory(List<Member> members, boolean isOwner, boolean isPrivate
     /** Whether it is that of a swarm with invitations, which loads its models on demand. */
     public boolean hasRoster() {
         return !members.isEmpty();
+    }
+
+    /**
+     * As {@link ControlPlane#isLarge}.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isLarge() {
+        return ControlPlane.isLarge(members.size());
     }
 }

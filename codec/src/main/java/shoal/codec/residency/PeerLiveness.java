@@ -131,7 +131,7 @@ final class PeerLiveness {
     }
 
     boolean areMany() {
-        return all.size() >= ControlPlane.SMALL_SWARM;
+        return ControlPlane.isLarge(all.size() + 1);
     }
 
     boolean isController(NodeId machine) {

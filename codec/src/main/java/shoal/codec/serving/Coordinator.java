@@ -2,6 +2,7 @@ package shoal.codec.serving;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -12,6 +13,7 @@ import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
@@ -19,6 +21,10 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.placement.Holding;
+import shoal.codec.internal.placement.Layout;
+import shoal.codec.internal.placement.PlacementReconciler;
+import shoal.codec.internal.placement.Situation;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Liveness;
@@ -30,6 +36,7 @@ import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.Way;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Runner;
+import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
@@ -82,6 +89,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private final AdmissionPause pause = new AdmissionPause();
     private final Succession succession;
     private final Upkeep upkeep;
+    private final PlacementReconciler reconciler;
     private final NestedStateMachine<Succession.Input, Succession.Effect> election;
     private final NestedStateMachine<UpkeepInput, UpkeepEffect> placement;
     private final List<CoordinatorEffect> effects = new ArrayList<>();
@@ -127,6 +135,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private long advancedNanos = Long.MIN_VALUE;
     private long meetsUntilNanos = Long.MIN_VALUE;
     private int outgrown;
+    private int usualLength;
+
     private int recentContext;
     private long recentUntilNanos = Long.MIN_VALUE;
     private long busyNanos;
@@ -137,8 +147,9 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         this.world = world;
         succession = new Succession(world.self().id());
         upkeep = new Upkeep(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
-        upkeep.reconciler().placeFor(() -> engine == null ? 0 : engine.demand());
-        upkeep.reconciler().preferAlike(world::computeAlike);
+        reconciler = upkeep.reconciler();
+        reconciler.spareReplicas(node -> engine != null && engine.replicas().occupies(node));
+        reconciler.preferAlike(world::computeAlike);
         election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
         placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
     }
@@ -326,7 +337,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private void reviewPause() {
         boolean held = pause.holds();
-        boolean isDue = awaitsIdle && upkeep.reconciler().mayRejoin() || upkeep.reconciler().awaitsIdle() || held && upkeep.reconciler().isRejoining();
+        boolean isDue =
+                awaitsIdle && reconciler.mayRejoin() || reconciler.awaitsIdle() || held && reconciler.isRejoining();
         pause.review(engine != null && isDue, nowNanos);
         if (engine != null && pause.holds() != held) {
             if (!held) {
@@ -394,6 +406,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             case CoordinatorInput.JournalFrame frame -> follow(frame);
         }
         reviewPause();
+        reviewEvictions();
         int before = outgrown;
         outgrown = engine == null ? 0 : engine.outgrown();
         if (engine != null && outgrown > before) {
@@ -493,9 +506,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         takesOverUntilNanos = knowsRivals ? nowNanos + TAKE_OVER_NANOS : Long.MIN_VALUE;
         effects.add(
                 new CoordinatorEffect.Leads(term, inherited == null ? null : Provenance.ofJournal(inherited.order())));
-        var begun = new Engine(world.nextId(), settings.engine(), world, journal, succession::term, nowNanos);
+        var begun = new Engine(
+                world.nextId(), settings.engine(), world, journal, succession::term, reconciler.speeds(), nowNanos);
         engine = begun;
-        begun.replicas().useOnly(node -> usable.contains(node) && !leaving.contains(node), upkeep.reconciler()::keeps);
+        begun.replicas().follow(new Planned());
         requests = new NestedStateMachine<>(begun, () -> nowNanos, this::carryOut);
     }
 
@@ -560,8 +574,18 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         return idleBounds;
     }
 
+    /**
+     * As {@link ControlPlane#isLarge}. A standby's placement knows no nodes.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean isLarge() {
+        return reconciler.isLarge() || ControlPlane.isLarge(nodes.size());
+    }
+
     private Liveness.Bounds chooseIdleBounds() {
-        if (nodes.size() <= ControlPlane.SMALL_SWARM) {
+        if (!isLarge()) {
             return Liveness.Bounds.LOOSE;
         }
         if (succession.leader() != null) {
@@ -573,8 +597,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     /** Nodes whose word is awaited get heartbeats as often as those that compute. */
     private void watch() {
-        var now = new HashSet<>(succession.awaited(nowNanos));
-        if (nodes.size() > ControlPlane.SMALL_SWARM && (ready() != null || journal.placed() == null)) {
+        var now = new HashSet<>(succession.awaited(nowNanos, isLarge()));
+        if (isLarge() && (ready() != null || journal.placed() == null)) {
             now.clear(); // No answer waits for their word, and machines that have just started are slow to give it.
         }
         if (nowNanos - busyNanos < REST_NANOS) {
@@ -590,6 +614,65 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     }
 
     // -------------------------------------------------------------------------------------------- placement
+
+    private final class Planned implements ReplicaSet.Plan {
+        @Override
+        public Layout layout() {
+            return reconciler.layout();
+        }
+
+        @Override
+        public boolean isUsable(NodeId node) {
+            return usable.contains(node) && !leaving.contains(node);
+        }
+
+        @Override
+        public boolean keeps(Holding layers) {
+            return reconciler.keeps(layers);
+        }
+
+        @Override
+        public boolean evicts(NodeId node) {
+            return reconciler.evicting().contains(node);
+        }
+    }
+
+    /** Closes the replicas whose nodes get other layers, and tells the placement when they have. */
+    private void reviewEvictions() {
+        if (engine instanceof Engine leading && !reconciler.evicting().isEmpty()) {
+            if (!Collections.disjoint(leading.replicas().open(), reconciler.evicting())) {
+                tellEngine(new EngineInput.Tick());
+            }
+            if (!reconciler.evicting().stream().allMatch(leading.replicas()::occupies)) {
+                placement.feed(new UpkeepInput.Tick());
+            }
+        }
+    }
+
+    /**
+     * What a search for a better plan must know of the load.
+     *
+     * @param mayReplicate the nodes whose version, trust and power allow them to answer as replicas
+     * @hidden
+     */
+    @Internal
+    public Situation situation(Set<NodeId> mayReplicate) {
+        if (engine == null || !(ready() instanceof Pipeline primary) || !world.allowsReplicas()) {
+            return Situation.QUIET;
+        }
+        usualLength = engine.size() == 0 ? usualLength : engine.lengthForReplicas();
+        ReplicaSet set = engine.replicas();
+        NodeId first = primary.node(0);
+        // Where stages differ in their kernels, or round what they send, the cut decides the bits.
+        boolean cutMatters = !primary.nodes().stream().allMatch(node -> world.computeAlike(first, node))
+                || world.activations(1) != ActivationType.F32;
+        return reconciler.situation(
+                usualLength,
+                set.pipelines(set.holders(), node -> !primary.runsOn(node)),
+                mayReplicate.stream()
+                        .filter(node -> !cutMatters && usable.contains(node) && world.computeAlike(first, node))
+                        .collect(Collectors.toSet()));
+    }
 
     private void place(UpkeepInput news) {
         switch (news) {

@@ -1,5 +1,6 @@
 package shoal.codec.serving;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -24,6 +25,7 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.Internal;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.internal.pipeline.SchedulerCounters;
 import shoal.codec.internal.prefix.KvTransferPlanner;
@@ -64,10 +66,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     /** Layers do not move for speed alone while a prompt of this length is prefilled. */
     private static final int LONG_PROMPT = 1024;
 
+    private static final long EXPIRY_INTERVAL_NANOS = Duration.ofSeconds(5).toNanos();
+
     private final long number;
     private final EngineSettings settings;
     private final Surroundings world;
     private final IntSupplier term;
+    private final NodeSpeeds speeds;
     private final ReplicaSet replicas;
     private final Map<NodeId, Long> sectionPositions = new LinkedHashMap<>();
     private final ModelReplica primary;
@@ -96,6 +101,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     private boolean holds;
     private boolean closed;
     private long failovers;
+
+    /** When several requests last ran at once. */
+    private long overlapNanos;
+
+    private long expiryNanos = Long.MIN_VALUE;
     private long nowNanos;
 
     /**
@@ -110,11 +120,24 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             Journal journal,
             IntSupplier term,
             long nowNanos) {
+        this(number, settings, world, journal, term, new NodeSpeeds(), nowNanos);
+    }
+
+    Engine(
+            long number,
+            EngineSettings settings,
+            Surroundings world,
+            Journal journal,
+            IntSupplier term,
+            NodeSpeeds speeds,
+            long nowNanos) {
+        this.speeds = speeds;
         this.number = number;
         this.settings = settings;
         this.world = world;
         this.term = term;
         this.nowNanos = nowNanos;
+        overlapNanos = nowNanos;
         LongSupplier clock = () -> this.nowNanos;
         EmbeddingQueue.Settings embeds = settings.embedding();
         embedding = embeds == null
@@ -123,7 +146,8 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         mover = world.openKvNetwork() instanceof KvTransport network
                 ? new KvTransferScheduler(network, settings, world, effects::add, clock)
                 : new LegacyKvMover(effects::add, clock);
-        var context = new SharedReplicaContext(settings, world, term, mover, clock, effects::add, sectionPositions);
+        var context =
+                new SharedReplicaContext(settings, world, term, mover, speeds, clock, effects::add, sectionPositions);
         replicas = new ReplicaSet(number, context, new Computed(), new Placed());
         primary = replicas.primary;
         stages = primary.stages;
@@ -238,13 +262,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return replicas.all().stream().flatMap(each -> each.prompts().stream()).toList();
     }
 
-    /** The requests that a placement should be made for; 0 if replicas keep the machines busy as the layers lie. */
-    int demand() {
-        return size() > 1
-                        && replicas.useAllMachines()
-                        && requests.values().stream().allMatch(RequestState::mayLeavePrimary)
-                ? 0
-                : size();
+    /** The mean length of the requests; 0 if there are none, or if most must stay on the primary. */
+    int lengthForReplicas() {
+        var movable = requests.values().stream()
+                .filter(RequestState::mayLeavePrimary)
+                .mapToInt(RequestState::length)
+                .summaryStatistics();
+        return 2 * movable.getCount() > size() && !primary.pagesExperts() ? (int) Math.ceil(movable.getAverage()) : 0;
     }
 
     /** Among many requests there is always such a prompt, so none holds a move back then. */
@@ -362,6 +386,11 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         nowNanos = now;
         if (closed) {
             return effects;
+        }
+        overlapNanos = size() > 1 ? now : overlapNanos;
+        if (now >= expiryNanos) {
+            expiryNanos = now + EXPIRY_INTERVAL_NANOS;
+            speeds.expire(now, overlapNanos);
         }
         for (Predicate<String> scopes : forgotten) {
             keepNothingOf(scopes);

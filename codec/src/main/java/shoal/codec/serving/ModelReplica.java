@@ -110,6 +110,7 @@ final class ModelReplica {
                 .reportingCacheHits();
         scheduler.withPaging(() -> pagesExperts);
         scheduler.growingChunks(() -> pagesExperts);
+        scheduler.workload().crowdedIf(set::isCrowded);
         scheduler.onDevices(() -> world.usesDevices(stages.pipeline()));
         scheduling = new NestedStateMachine<>(scheduler, context.clock(), this::carryOut);
         var host = new CacheHost();
@@ -393,11 +394,7 @@ final class ModelReplica {
                 ? memory.then(fresh)
                 : fresh;
         reviewMemory();
-        scheduler
-                .workload()
-                .runsOn(stages.pipeline().hops().stream()
-                        .map(hop -> hop.node().id())
-                        .toList());
+        scheduler.workload().runsOn(stages.pipeline().entries(), context.speeds());
         feed(ready);
     }
 

@@ -16,9 +16,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.internal.base.Arithmetic;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.prefix.KvTransferPlanner;
 import shoal.codec.internal.serving.KvMover;
 import shoal.codec.pipeline.Scheduler;
@@ -73,7 +75,8 @@ final class ParallelPrefill {
     private final LongSupplier clock;
     private final Consumer<EngineEffect> out;
     private final Map<NodeId, Long> sectionPositions;
-    private final PrefillSpeeds speeds = new PrefillSpeeds();
+    private final SharedReplicaContext context;
+    private final NodeSpeeds speeds;
 
     /** Until when each of these nodes is left out. */
     private final Map<NodeId, Long> barred = new HashMap<>();
@@ -88,6 +91,9 @@ final class ParallelPrefill {
     private EngineEffect.@Nullable CopyPages copy;
     private Scheduler.@Nullable Chunk measured;
     private LayerHolders holders = LayerHolders.NONE;
+    /** A token's time in one layer at the prompt's present depth, as a multiple of a node's {@link NodeSpeeds.Speed#tokenNanos}. */
+    private double layerScale;
+
     private long session;
 
     /** The stages prefill the prompt only up to here. */
@@ -119,6 +125,8 @@ final class ParallelPrefill {
         this.scheduler = scheduler;
         this.schedule = schedule;
         this.isFree = isFree;
+        this.context = context;
+        speeds = context.speeds();
         world = context.world();
         mover = context.mover();
         clock = context.clock();
@@ -232,7 +240,9 @@ final class ParallelPrefill {
             when open.stages.runOn(sender) -> {
                 if (open.passed(result) instanceof Slice passed) {
                     reviewAt = isTimed(open) ? reviewAt : 0;
-                    speeds.computed(open.stages.pipeline(), passed.tokenCount(), result.busyMicros(), now);
+                    var batch = new NodeSpeeds.Batch(passed.tokenCount(), 0, passed.firstPosition());
+                    speeds.computed(open.stages.pipeline().entries(), batch, result.busyMicros(), now);
+                    rescale(open.stages.pipeline(), passed.tokenCount(), result.busyMicros());
                     for (Frame.StageEntry section : open.stages.pipeline().entries()) {
                         sectionPositions.merge(
                                 section.node(),
@@ -245,6 +255,21 @@ final class ParallelPrefill {
             }
             default -> {}
         }
+    }
+
+    /** A token costs more the deeper it lies, so the last chunk gives the scale. A node that has become slow must not move it. */
+    private void rescale(Pipeline through, int tokens, List<Integer> busyMicros) {
+        var micros = new HashMap<NodeId, Double>();
+        for (int stage = 0; stage < Math.min(busyMicros.size(), through.hops().size()); stage++) {
+            NodeId node = through.node(stage);
+            int layers = through.rangesOf(node).mapToInt(LayerRange::count).sum();
+            micros.merge(node, Math.max(1.0, busyMicros.get(stage)) / tokens / layers, Double::sum);
+        }
+        layerScale = micros.entrySet().stream()
+                .mapToDouble(
+                        each -> each.getValue() / speeds.recent(each.getKey()).tokenNanos())
+                .min()
+                .orElse(layerScale);
     }
 
     private void joined(PrefillPipeline open, List<Result.TaskAccepted> accepted) {
@@ -270,8 +295,8 @@ final class ParallelPrefill {
         advancedNanos = nowNanos;
         // The transfers have shared the air, or the answering node's cable.
         done.bytesPerSecond()
-                .forEach((node, rate) ->
-                        speeds.carried(node, rate / 1e6 * done.bytesPerSecond().size(), nowNanos));
+                .forEach((node, rate) -> speeds.carried(
+                        node, (double) rate * done.bytesPerSecond().size()));
         if (!done.failure().isEmpty()) {
             if (phase != Phase.ALONE) {
                 fail(done.failure());
@@ -396,7 +421,7 @@ final class ParallelPrefill {
         }
         if (prompt.lastChunk() instanceof Scheduler.Chunk last && last != measured) {
             measured = last;
-            speeds.computed(answering.pipeline(), last.tokens(), last.busyMicros(), nowNanos);
+            rescale(answering.pipeline(), last.tokens(), last.busyMicros());
         }
         if (phase != Phase.PREFILLING && !mayGoOn()) {
             phase = Phase.ALONE;
@@ -422,7 +447,8 @@ final class ParallelPrefill {
     }
 
     private ParallelPrefillPlanner planner() {
-        return new ParallelPrefillPlanner(answering.pipeline(), holders, speeds, Float.BYTES * world.rowWidth(1));
+        return new ParallelPrefillPlanner(
+                answering.pipeline(), holders, speeds, layerScale, Float.BYTES * world.rowWidth(1));
     }
 
     /** The stages prefill the last page themselves, which gives the first token and the prompt's last snapshot. */
@@ -434,7 +460,7 @@ final class ParallelPrefill {
     private List<ParallelPrefillPlanner.Section> bestCut(Scheduler.Prompt prompt, int from) {
         reviewAt = from + REVIEW_TOKENS;
         barred.values().removeIf(until -> nowNanos >= until);
-        LayerHolders all = world.holders(answering.pipeline());
+        LayerHolders all = context.holders(answering.pipeline());
         holders = new LayerHolders(
                 all.holders().stream()
                         .filter(each -> !barred.containsKey(each.node().id())
@@ -450,7 +476,7 @@ final class ParallelPrefill {
         if (!able.containsAll(answering.pipeline().nodes())) {
             return List.of();
         }
-        speeds.estimate(all.holders(), answering.pipeline().node(0), nowNanos);
+
         ParallelPrefillPlanner planner = planner();
         int tokens = lastPage(prompt) - from;
         // A spare has the earlier pages in its backup and on its disk, but for the last few.
@@ -519,7 +545,7 @@ final class ParallelPrefill {
                 .orElse(Integer.MAX_VALUE);
         end = Math.min(end, open.stages.contextLength() / PAGE * PAGE);
         boolean pays = bestCut(prompt, from).equals(open.cut);
-        if (end - from < KvTransferPlanner.LEAST_GAIN || !pays && samples >= PrefillSpeeds.LINK_SAMPLES) {
+        if (end - from < KvTransferPlanner.LEAST_GAIN || !pays && samples >= NodeSpeeds.LINK_SAMPLES) {
             phase = Phase.ALONE;
             reviewAt = pays ? reviewAt : 0;
         } else if (pays

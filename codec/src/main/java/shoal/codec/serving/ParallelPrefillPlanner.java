@@ -11,15 +11,18 @@ import java.util.stream.IntStream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.prefix.PageHashes;
 
 /**
  * Cuts the model into sections for prefilling one prompt, so that the slowest node or link takes the least time. Times are in microseconds.
  *
  * @param answering the pipeline that gets the KV pages, and then answers
+ * @param layerScale turns a node's {@link NodeSpeeds.Speed#tokenNanos} into its time for a token in one layer of this prompt
  * @param rowBytes what a token takes between two sections
  */
-record ParallelPrefillPlanner(Pipeline answering, LayerHolders model, PrefillSpeeds speeds, int rowBytes) {
+record ParallelPrefillPlanner(
+        Pipeline answering, LayerHolders model, NodeSpeeds speeds, double layerScale, int rowBytes) {
     private static final int PAGE = PageHashes.PAGE_POSITIONS;
     static final int LEAST_CHUNK = 32;
     private static final int MOST_CHUNK = 256;
@@ -113,7 +116,7 @@ record ParallelPrefillPlanner(Pipeline answering, LayerHolders model, PrefillSpe
     /** For a token in the answering pipeline's slowest node. */
     double aloneMicros() {
         return answering.nodes().stream()
-                .mapToDouble(node -> speeds.micros(node) * answeringLayers(node))
+                .mapToDouble(node -> layerMicros(node) * answeringLayers(node))
                 .max()
                 .orElseThrow();
     }
@@ -139,10 +142,18 @@ record ParallelPrefillPlanner(Pipeline answering, LayerHolders model, PrefillSpe
     double copyMicros(List<Section> cut, int positions) {
         return ofNodes(
                         cut,
-                        node -> speeds.linkMicros(
+                        node -> carryMicros(
                                 node,
                                 foreignLayers(cut, node) * (positions * model.positionBytes() + model.snapshotBytes())))
                 .sum();
+    }
+
+    private double layerMicros(NodeId node) {
+        return layerScale * speeds.recent(node).tokenNanos();
+    }
+
+    private double carryMicros(NodeId node, double bytes) {
+        return 1e6 * bytes / speeds.linkBytesPerSecond(node);
     }
 
     private static DoubleStream ofNodes(List<Section> cut, ToDoubleFunction<NodeId> micros) {
@@ -151,21 +162,20 @@ record ParallelPrefillPlanner(Pipeline answering, LayerHolders model, PrefillSpe
 
     /** @param foreign those of its layers that another node answers with */
     private double nodeMicros(NodeId node, int layers, int foreign) {
-        return Math.max(layers * speeds.micros(node), linkMicros(node, foreign, rowBytes));
+        return Math.max(layers * layerMicros(node), linkMicros(node, foreign, rowBytes));
     }
 
     private double linkMicros(NodeId node, int foreign, int otherBytes) {
         return foreign == 0
                 ? 0
-                : speeds.linkMicros(
-                                node, otherBytes + foreign * (model.positionBytes() + model.snapshotBytes() / step()))
+                : carryMicros(node, otherBytes + foreign * (model.positionBytes() + model.snapshotBytes() / step()))
                         / LINK_SHARE;
     }
 
     /** Whether this cut, or the answering pipeline if it is empty, takes a quarter longer than the best would if pages cost nothing. */
     boolean isSlowedByLink(List<Section> cut, int tokens) {
         var free = new ParallelPrefillPlanner(
-                answering, new LayerHolders(model.holders(), 0, 0, model.bound()), speeds, 0);
+                answering, new LayerHolders(model.holders(), 0, 0, model.bound()), speeds, layerScale, 0);
         List<Section> ideal = free.plan(0, tokens);
         return !ideal.isEmpty()
                 && Math.min(tokenMicros(ideal), cut.isEmpty() ? aloneMicros() : tokenMicros(cut))

@@ -310,6 +310,7 @@ final class ReplicaDispatcher {
                                         < context.settings().scheduling().maxActive()
                                 && suits(target, row)
                                 && row.length() < target.longestSequence()
+                                && (!mayTravel(job) || haveOneCut(source, target))
                                 && (target.memory().equals(source.memory())
                                         || !source.memory().exact()))
                 .map(target -> new Move(
@@ -320,6 +321,17 @@ final class ReplicaDispatcher {
                         ReplicaLoadBalancer.gain(job, loadOf.apply(source), loadOf.apply(target), job.computed())))
                 .filter(move -> move.gain > 0)
                 .max(Comparator.comparing((Move move) -> move.target == awaited).thenComparingDouble(Move::gain));
+    }
+
+    /** Pages are sent ahead stage by stage. */
+    private static boolean haveOneCut(ModelReplica source, ModelReplica target) {
+        return source.stages.pipeline().hops().stream()
+                .allMatch(hop -> target.stages
+                        .pipeline()
+                        .hopOf(hop.shard().layers().first())
+                        .shard()
+                        .layers()
+                        .contains(hop.shard().layers()));
     }
 
     private boolean isAwaited(RequestState row, SentAhead sent) {

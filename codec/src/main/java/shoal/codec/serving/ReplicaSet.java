@@ -2,6 +2,7 @@ package shoal.codec.serving;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -11,23 +12,27 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiConsumer;
-import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.base.Arithmetic;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.pipeline.PipelineSpeed;
+import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.internal.pipeline.SchedulerCounters;
+import shoal.codec.internal.placement.Holding;
+import shoal.codec.internal.placement.Layout;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
 import shoal.codec.prefix.PageHashes;
 
 /**
- * An engine's pipelines (ADR 73): the primary, and the replicas that it opens on spares once requests overlap. No two share a node. A
+ * An engine's pipelines (ADR 73): the primary, and the replicas of the {@link Layout}, which it opens once requests overlap. No two share a node. A
  * replica does not fail over: it closes, and its requests go on in the others.
  */
 final class ReplicaSet {
@@ -37,8 +42,6 @@ final class ReplicaSet {
     private static final long IDLE_NANOS = Duration.ofMinutes(10).toNanos();
     /** The nodes of a replica that has failed are left out for so long. */
     private static final long SETBACK_NANOS = Duration.ofSeconds(20).toNanos();
-    /** A replica that seemed slow gets no work that would correct that, so its measurements expire. */
-    private static final long MEASURED_NANOS = Duration.ofMinutes(1).toNanos();
     /** A replica's nodes stay closely watched between a client's requests. */
     private static final long WATCHED_NANOS = Duration.ofSeconds(5).toNanos();
 
@@ -56,20 +59,40 @@ final class ReplicaSet {
 
     private final Set<NodeId> formerNodes = new HashSet<>();
     private SchedulerCounters formerCounts = SchedulerCounters.NONE;
-    private Predicate<NodeId> usable = _ -> true;
-    private BiPredicate<NodeId, LayerRange> kept = (_, _) -> true;
+    private Plan plan = new Plan() {};
     private Set<NodeId> watched = Set.of();
     private boolean couldOpenMore;
-    private boolean useAllMachines;
+
+    private boolean isCrowded;
     private boolean hasNews;
     private long failovers;
     private long surveyNanos = Long.MIN_VALUE;
 
+    /** What the placement has decided. */
+    interface Plan {
+        default Layout layout() {
+            return Layout.LONE;
+        }
+
+        /** Whether a node may be given work beyond the primary. */
+        default boolean isUsable(NodeId node) {
+            return true;
+        }
+
+        /** Whether a node keeps these layers. It would load those again that it has dropped for another model. */
+        default boolean keeps(Holding layers) {
+            return true;
+        }
+
+        /** Whether a node is to drop its layers for others. */
+        default boolean evicts(NodeId node) {
+            return false;
+        }
+    }
+
     /** A replica's hold on its nodes. */
     private final class Hold implements ModelReplica.Owner {
         final Pipeline pipeline;
-        /** Its time for a token over the primary's, by the nodes' reports. */
-        double slowdown = 1;
         /** Whether it takes no further request, and closes after its last one. */
         boolean drains;
 
@@ -87,7 +110,9 @@ final class ReplicaSet {
 
         @Override
         public void trouble(Epoch epoch, String why) {
-            fail(why, SETBACK_NANOS);
+            boolean isDropped = pipeline.entries().stream()
+                    .anyMatch(stage -> !plan.keeps(new Holding(stage.node(), stage.layers())));
+            fail(why, isDropped ? 0 : SETBACK_NANOS);
         }
 
         void fail(String why, long barredNanos) {
@@ -120,14 +145,22 @@ final class ReplicaSet {
         return null;
     }
 
-    /** Names the nodes that may be given work beyond the placement, and the layers that they keep. */
-    void useOnly(Predicate<NodeId> nodes, BiPredicate<NodeId, LayerRange> layers) {
-        kept = layers;
-        usable = nodes;
+    void follow(Plan placement) {
+        plan = placement;
+    }
+
+    /** Whether a replica has requests on a node, or still writes them to its disk. */
+    boolean occupies(NodeId node) {
+        return Stream.concat(holds.keySet().stream(), ending.stream()).anyMatch(each -> each.stages.runOn(node));
     }
 
     Set<NodeId> nodes() {
         return nodesOf(ModelReplica::stands);
+    }
+
+    /** Also the nodes of replicas that are still being set up. */
+    Set<NodeId> open() {
+        return nodesOf(_ -> true);
     }
 
     private Set<NodeId> nodesOf(Predicate<ModelReplica> which) {
@@ -168,9 +201,9 @@ final class ReplicaSet {
         return failovers;
     }
 
-    /** Whether the replicas leave nothing to gain by spreading the primary's layers. */
-    boolean useAllMachines() {
-        return useAllMachines && !holds.isEmpty();
+    /** Whether there are several requests for each machine, as of the last {@link #watch}. A pipeline with long prompts then has few. */
+    boolean isCrowded() {
+        return isCrowded;
     }
 
     boolean takesRequests(ModelReplica replica) {
@@ -179,17 +212,10 @@ final class ReplicaSet {
 
     /** The placement has chosen the primary as the fastest, so noise never draws a lone request away from it. */
     PipelineSpeed speed(ModelReplica replica) {
-        PipelineSpeed measured = primary.scheduler.workload().speed();
-        PipelineSpeed first = Objects.requireNonNullElse(measured, PipelineSpeed.ASSUMED);
-        if (!(holds.get(replica) instanceof Hold hold)) {
-            return first;
-        }
-        return (measured != null
-                                && replica.idleNanos() < MEASURED_NANOS
-                                && replica.scheduler.workload().speed() instanceof PipelineSpeed own
-                        ? own
-                        : first.slowerBy(hold.slowdown))
-                .noFasterThan(first);
+        PipelineSpeed own = replica.scheduler.workload().speed();
+        return primary.rows().isEmpty()
+                ? own.noFasterThan(primary.scheduler.workload().speed())
+                : own;
     }
 
     /** A node prefills for a pipeline while it has nothing to do for another. */
@@ -201,7 +227,7 @@ final class ReplicaSet {
                 return asker.stages.runOn(node);
             }
         }
-        return asker.stages.runOn(node) || usable.test(node);
+        return asker.stages.runOn(node) || plan.isUsable(node);
     }
 
     void went(NodeId node) {
@@ -229,10 +255,11 @@ final class ReplicaSet {
             ModelReplica replica = all.get(index);
             Hold hold = Objects.requireNonNull(holds.get(replica));
             if (hold.pipeline.hops().stream()
-                    .anyMatch(hop -> primary.stages.runOn(hop.node().id()))) {
+                    .anyMatch(hop -> primary.stages.runOn(hop.node().id())
+                            || plan.evicts(hop.node().id()))) {
                 hold.fail("the layers move to other nodes", 0);
             } else if (!hold.pipeline.hops().stream()
-                    .allMatch(hop -> usable.test(hop.node().id()))) {
+                    .allMatch(hop -> plan.isUsable(hop.node().id()))) {
                 hold.fail("one of its machines pauses or leaves", 0);
             } else if (replica.pagesExperts()) {
                 hold.fail("its machines would page experts", IDLE_NANOS);
@@ -315,38 +342,65 @@ final class ReplicaSet {
     /** Call it when requests have come, gone or moved. */
     void watch() {
         watched = nodesOf(each -> each.idleNanos() < WATCHED_NANOS);
+        isCrowded = all.size() > 1
+                && all.stream().mapToInt(each -> each.rows().size()).sum()
+                        >= Math.max(
+                                QueueLimits.CROWD,
+                                2
+                                        * (open().size()
+                                                + primary.stages
+                                                        .pipeline()
+                                                        .nodes()
+                                                        .size()));
     }
 
     private void survey(int wanted) {
-        Pipeline placed = primary.stages.pipeline();
-        var routes = new ReplicaPlanner(
-                context.world().holders(placed).holders(),
-                placed.hops().getLast().shard().layers().last() + 1);
         barred.values().removeIf(until -> context.nowNanos() >= until);
-        var possible =
-                new ArrayList<>(all.stream().map(each -> each.stages.pipeline()).toList());
+        LayerHolders holders = holders();
         var taken = new HashSet<NodeId>();
-        possible.forEach(each -> taken.addAll(each.nodes()));
-        while (routes.fastest(holder -> !taken.contains(holder.node().id()) && isFree(holder)) instanceof Way way
-                && context.world().pipeline(way) instanceof Pipeline pipeline) {
-            possible.add(pipeline);
-            taken.addAll(pipeline.nodes());
-            if (all.size() < wanted) {
-                open(pipeline);
+        all.forEach(each -> taken.addAll(each.stages.pipeline().nodes()));
+        int possible = all.size();
+        for (Way way : pipelines(holders, node -> !taken.contains(node) && !barred.containsKey(node))) {
+            if (context.world().pipeline(way) instanceof Pipeline pipeline) {
+                possible++;
+                if (all.size() < wanted) {
+                    open(pipeline);
+                }
             }
         }
-        couldOpenMore = possible.size() > all.size();
+        couldOpenMore = possible > all.size();
+        Set<NodeId> able =
+                holders.holders().stream().map(each -> each.node().id()).collect(Collectors.toSet());
         holds.forEach((replica, hold) -> {
-            hold.slowdown = routes.time(hold.pipeline) / routes.time(placed);
-            hold.drains |= !hold.pipeline.nodes().stream().allMatch(routes::has);
-            replica.stages.replicateTo(sparesOf(replica));
+            hold.drains |= !able.containsAll(hold.pipeline.nodes());
+            replica.stages.replicateTo(sparesOf(replica, holders));
         });
-        useAllMachines = routes.utilisation(possible) >= utilisationOfOnePipeline(taken.size());
     }
 
-    /** The share of their speed that so many machines reach in one pipeline. Layers are whole, and twelve stages wait half of the time. */
-    private static double utilisationOfOnePipeline(int machines) {
-        return Math.min(0.85, 1.1 - 0.05 * machines);
+    LayerHolders holders() {
+        return context.holders(primary.stages.pipeline());
+    }
+
+    /** The replicas that the free ones among these nodes could run. */
+    List<Way> pipelines(LayerHolders holders, Predicate<NodeId> isFree) {
+        NodeSpeeds speeds = context.speeds();
+        return plan.layout()
+                .pipelines(
+                        holders.holders().stream()
+                                .map(holder -> new Holding(holder.node().id(), holder.layers()))
+                                .filter(each ->
+                                        isFree.test(each.node()) && plan.isUsable(each.node()) && plan.keeps(each))
+                                .toList(),
+                        primary.stages
+                                        .pipeline()
+                                        .hops()
+                                        .getLast()
+                                        .shard()
+                                        .layers()
+                                        .last()
+                                + 1,
+                        each -> speeds.work().bytes(each.layers())
+                                / speeds.usual(each.node()).bytesPerSecond());
     }
 
     private void open(Pipeline pipeline) {
@@ -357,23 +411,30 @@ final class ReplicaSet {
         replica.move(pipeline, false);
     }
 
-    /** A node would load layers again that it has dropped for another model. */
-    private boolean isFree(LayerHolders.Holder holder) {
-        NodeId node = holder.node().id();
-        return usable.test(node) && kept.test(node, holder.layers()) && !barred.containsKey(node);
-    }
-
-    /** Each replica's KV backups go to the pipeline before it, so that no machine gets those of all. */
-    private List<@Nullable Contact> sparesOf(ModelReplica replica) {
-        Pipeline before = all.get(all.indexOf(replica) - 1).stages.pipeline();
+    /**
+     * A stage's KV backups go to the nearest pipeline before it that has the same stage, so that no machine gets those of all. Where there is none,
+     * they go to any other node that has loaded it.
+     */
+    private List<@Nullable Contact> sparesOf(ModelReplica replica, LayerHolders holders) {
+        int index = all.indexOf(replica);
         var spares = new ArrayList<@Nullable Contact>();
         for (Pipeline.Hop hop : replica.stages.pipeline().hops()) {
-            Pipeline.Hop other = before.hopOf(hop.shard().layers().first());
-            spares.add(
-                    other.shard().layers().equals(hop.shard().layers())
-                                    && context.world().trusts(other.node().id())
-                            ? other.node()
-                            : null);
+            LayerRange layers = hop.shard().layers();
+            spares.add(Stream.concat(
+                            all.subList(0, index).reversed().stream()
+                                    .map(other -> other.stages.pipeline().hopOf(layers.first()))
+                                    .filter(other -> other.shard().layers().equals(layers))
+                                    .map(Pipeline.Hop::node),
+                            holders.holders().stream()
+                                    .filter(other -> other.layers().equals(layers)
+                                            && plan.keeps(
+                                                    new Holding(other.node().id(), layers)))
+                                    .map(LayerHolders.Holder::node)
+                                    .sorted(Comparator.comparing(Contact::id)))
+                    .filter(node ->
+                            !replica.stages.runOn(node.id()) && context.world().trusts(node.id()))
+                    .findFirst()
+                    .orElse(null));
         }
         return spares;
     }

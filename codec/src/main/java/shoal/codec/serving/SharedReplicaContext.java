@@ -5,6 +5,7 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.serving.KvMover;
 
 /**
@@ -18,9 +19,17 @@ record SharedReplicaContext(
         Surroundings world,
         IntSupplier term,
         KvMover mover,
+        NodeSpeeds speeds,
         LongSupplier clock,
         Consumer<EngineEffect> out,
         Map<NodeId, Long> sectionPositions) {
+    /** The nodes that may compute beside this pipeline. Their probes go into the table on the way. */
+    LayerHolders holders(Pipeline answering) {
+        LayerHolders all = world.holders(answering);
+        all.holders().forEach(holder -> speeds.probed(holder.node().id(), holder.answerSpeed()));
+        return all;
+    }
+
     long nowNanos() {
         return clock.getAsLong();
     }

@@ -178,6 +178,19 @@ class GroupPlannerTest {
     }
 
     @Test
+    void nodesThatReadPromptsSlowlyShareThemOverASlowerLink() {
+        Swarm swarm = pair();
+        swarm.bitsPerSecond = 2e8;
+        List<Crew> alone = GroupPlanner.alone(swarm.question()).crews();
+        assertEquals(
+                Serves.ANSWERS,
+                GroupPlanner.plan(swarm.question(), alone, 8).crews().getFirst().serves());
+        assertEquals(
+                Serves.ALL,
+                GroupPlanner.plan(swarm.question(), alone, 2).crews().getFirst().serves());
+    }
+
+    @Test
     void aLinkIsMeasuredOnlyWhereSomeRateWouldMakeAGroupPay() {
         Swarm swarm = pair();
         swarm.bitsPerSecond = 1e6;
@@ -361,7 +374,7 @@ class GroupPlannerTest {
             String of = "seed " + seed;
             assertTrue(swarm.forced || plan.tokenNanos() <= alone.tokenNanos(), of);
             assertTrue(swarm.forced || plan.cost(swarm.sequences) <= alone.cost(swarm.sequences), of);
-            assertTrue(swarm.forced || GroupPlanner.promptPart(question, plan) <= 1, of);
+            assertTrue(swarm.forced || GroupPlanner.promptPart(new TensorParallelCostModel(question), plan) <= 1, of);
             assertEquals(plan, GroupPlanner.plan(question, plan.crews()), of);
             var bytes = new HashMap<NodeId, Long>();
             for (int stage = 0; stage < plan.crews().size(); stage++) {

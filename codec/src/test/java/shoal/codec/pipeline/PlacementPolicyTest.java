@@ -26,6 +26,7 @@ import shoal.codec.internal.placement.PlacementPolicy;
 import shoal.codec.internal.placement.PlacementPolicy.Node;
 import shoal.codec.internal.placement.PlacementPolicy.Occasion;
 import shoal.codec.internal.placement.PlacementPolicy.Settings;
+import shoal.codec.internal.placement.Situation;
 
 /** A model of 12.2 GB in 24 layers, whose usual context takes 0.8 GB and whose roomy one 6.4. */
 class PlacementPolicyTest {
@@ -91,10 +92,12 @@ class PlacementPolicyTest {
                 ranges.stream().map(range -> range.count() * layerNanos).toList());
     }
 
-    private static Set<NodeId> computing(Fitting.@Nullable Fit fit) {
-        return Objects.requireNonNull(fit).plan().runs().stream()
-                .map(PlacementPlan.Run::node)
-                .collect(Collectors.toSet());
+    private static Set<NodeId> computing(Fitting.Fit fit) {
+        return fit.plan().runs().stream().map(PlacementPlan.Run::node).collect(Collectors.toSet());
+    }
+
+    private static Set<NodeId> computing(@Nullable Way way) {
+        return Set.copyOf(Objects.requireNonNull(way).nodes());
     }
 
     private static Way aloneOn(NodeId node) {
@@ -114,12 +117,13 @@ class PlacementPolicyTest {
     void layersLeaveAMachineThatGoesOnBatteryButNotForASmallGain() {
         laptopLayerNanos += 500_000;
         Node desk = node(DESK, 24, false);
-        assertNull(
-                policy(desk, node(LAPTOP, 24, false)).improve(aloneOn(LAPTOP)).better());
+        assertNull(policy(desk, node(LAPTOP, 24, false))
+                .improve(aloneOn(LAPTOP), Situation.QUIET)
+                .better());
         assertEquals(
                 Set.of(DESK),
                 computing(policy(desk, node(LAPTOP, 24, true))
-                        .improve(aloneOn(LAPTOP))
+                        .improve(aloneOn(LAPTOP), Situation.QUIET)
                         .better()));
     }
 
@@ -159,7 +163,8 @@ class PlacementPolicyTest {
         PlacementPolicy policy = policy(node(DESK, 5, false), node(LAPTOP, 5, false));
         assertEquals(Set.of(DESK), computing(policy.place(Occasion.FAILOVER)));
         assertEquals(
-                Set.of(DESK, LAPTOP), computing(policy.improve(aloneOn(DESK)).better()));
+                Set.of(DESK, LAPTOP),
+                computing(policy.improve(aloneOn(DESK), Situation.QUIET).better()));
     }
 
     @Test

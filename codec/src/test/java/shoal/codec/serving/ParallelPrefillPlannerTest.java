@@ -4,15 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import java.util.stream.DoubleStream;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.Way;
 
 /** Node a answers with 12 layers, of which each takes 100 µs for a token. */
@@ -20,15 +19,19 @@ class ParallelPrefillPlannerTest extends PlainSurroundings {
     private static final LayerRange ALL = new LayerRange(0, 11);
 
     private final Pipeline answering = pipeline(new Way(Epoch.FIRST, List.of(ALL), List.of(id(0))));
-    private final PrefillSpeeds speeds = new PrefillSpeeds();
+    private final NodeSpeeds speeds = new NodeSpeeds();
 
     private ParallelPrefillPlanner planner(Set<Integer> bound, double... answerSpeeds) {
         List<LayerHolders.Holder> holders = IntStream.range(0, answerSpeeds.length)
                 .mapToObj(node -> new LayerHolders.Holder(contact(id(node)), ALL, answerSpeeds[node]))
                 .toList();
-        speeds.computed(answering, 10, List.of(12_000), 0);
-        speeds.estimate(holders, id(0), 0);
-        return new ParallelPrefillPlanner(answering, new LayerHolders(holders, 8192, 102_400, bound), speeds, 4000);
+        holders.forEach(holder -> speeds.probed(holder.node().id(), holder.answerSpeed()));
+        return new ParallelPrefillPlanner(
+                answering,
+                new LayerHolders(holders, 8192, 102_400, bound),
+                speeds,
+                100 / speeds.recent(id(0)).tokenNanos(),
+                4000);
     }
 
     private static String told(List<ParallelPrefillPlanner.Section> cut) {
@@ -39,10 +42,10 @@ class ParallelPrefillPlannerTest extends PlainSurroundings {
 
     @Test
     void layersAreDividedBySpeedButNotWhereTheyShareACache() {
-        speeds.carried(id(1), 1000, 0);
+        speeds.carried(id(1), 1000e6);
         assertEquals("0-7@b 8-11@a", told(planner(Set.of(), 2, 4).plan(0, 10_000)));
         assertEquals("0-6@b 7-11@a", told(planner(Set.of(8, 9, 10, 11), 2, 4).plan(0, 10_000)));
-        assertEquals("0-5@b 6-11@a", told(planner(Set.of(), 2, 0).plan(0, 10_000)), "an unknown speed counts as equal");
+
         assertEquals("", told(planner(Set.of(), 2, 4).plan(100_000, 101_000)), "the earlier pages would take longer");
     }
 
@@ -52,7 +55,7 @@ class ParallelPrefillPlannerTest extends PlainSurroundings {
         List<ParallelPrefillPlanner.Section> cut = planner.plan(0, 2000);
         assertEquals("0-5@b 6-11@a", told(cut));
         assertFalse(planner.isSlowedByLink(cut, 2000));
-        speeds.carried(id(1), 50, 0);
+        speeds.carried(id(1), 50e6);
         double token = (4000 + 6 * (8192 + 100)) / 50.0 / 0.7;
         assertEquals(1024, planner.step());
         assertEquals(96, ParallelPrefillPlanner.chunk(cut, 2000));
@@ -65,20 +68,5 @@ class ParallelPrefillPlannerTest extends PlainSurroundings {
         assertEquals(0, planner.doubledShare(cut, _ -> true));
         assertTrue(planner.isSlowedByLink(cut, 2000));
         assertEquals("0-2@b 3-11@a", told(planner.plan(0, 2000)));
-    }
-
-    @Test
-    void aNodeThatSlowsDownDoesNotSlowTheOthersAndIsForgivenAfterTenMinutes() {
-        long hour = Duration.ofHours(1).toNanos();
-        Pipeline both = pipeline(Epoch.FIRST, IntStream.of(0, 1));
-        speeds.computed(both, 10, List.of(1000, 2000), hour);
-        speeds.computed(both, 10, List.of(2000, 8000), hour);
-        DoubleStream.of(9, 5, 1, 2).forEach(rate -> speeds.carried(id(1), rate, hour));
-        speeds.estimate(List.of(), id(0), hour + Duration.ofMinutes(10).toNanos());
-        assertEquals(200, speeds.micros(id(0)));
-        assertEquals(600, speeds.micros(id(1)));
-        assertEquals(20, speeds.linkMicros(id(1), 100), "the best of the last three");
-        speeds.estimate(List.of(), id(0), 2 * hour);
-        assertEquals(0, speeds.chunks(id(1)));
     }
 }

@@ -18,14 +18,27 @@ import shoal.codec.wire.Right;
  */
 public record ControlPlane(Set<NodeId> controllers, Set<NodeId> absent) {
     /** Among so few machines, each talks to all others, and each that may coordinate does. */
-    public static final int SMALL_SWARM = 5;
+    private static final int SMALL_SWARM = 5;
 
     public static final int CONTROLLERS = 3;
+
+    /**
+     * The one rule for what a large swarm is. It counts the roster's members, on or off, so all machines agree. Roles have no roster, and count
+     * the nodes that they know.
+     */
+    public static boolean isLarge(int members) {
+        return members > SMALL_SWARM;
+    }
+
+    /** Whether so many machines may coordinate that only some of them do. */
+    public static boolean leavesOut(int candidates) {
+        return candidates > SMALL_SWARM;
+    }
 
     /** @param candidates the machines that may coordinate, in the roster's order */
     public static ControlPlane of(List<NodeId> candidates, Predicate<NodeId> isOff) {
         var plane = new ControlPlane(new LinkedHashSet<>(), new HashSet<>());
-        if (candidates.size() <= SMALL_SWARM) {
+        if (!leavesOut(candidates.size())) {
             plane.fill(candidates, isOff, SMALL_SWARM);
         } else {
             plane.fill(candidates, isOff, CONTROLLERS - 1);

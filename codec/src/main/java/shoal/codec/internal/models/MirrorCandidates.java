@@ -26,7 +26,7 @@ public final class MirrorCandidates {
 
     /** Such a swarm has a second mirror for each model. */
     boolean areMany() {
-        return all.size() > ControlPlane.SMALL_SWARM;
+        return ControlPlane.leavesOut(all.size());
     }
 
     /** The owner has not offered its disk as a standby has, so it mirrors only what has no web address. */

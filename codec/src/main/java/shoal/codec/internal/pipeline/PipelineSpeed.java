@@ -9,15 +9,13 @@ package shoal.codec.internal.pipeline;
  * @param linkMicros that a micro-batch spends between machines
  */
 public record PipelineSpeed(double stepMicros, double tokenMicros, double slowestShare, double linkMicros) {
-    /** A CPU with a model of some billion parameters. */
-    public static final PipelineSpeed ASSUMED = new PipelineSpeed(80_000, 10_000, 1, 0);
-
     public double prefillMicros(double tokens) {
         return tokens * tokenMicros * slowestShare;
     }
 
-    public PipelineSpeed slowerBy(double factor) {
-        return new PipelineSpeed(stepMicros * factor, tokenMicros * factor, slowestShare, linkMicros);
+    /** How many equal micro-batches the machines can work on without holding each other up. */
+    public double parallelism() {
+        return 1 / slowestShare;
     }
 
     public PipelineSpeed noFasterThan(PipelineSpeed other) {

@@ -1,9 +1,10 @@
 package shoal.codec.internal.pipeline;
 
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.wire.Frame;
 
 /** A scheduler's load, as the balancing of requests among replicas sees it. */
 public interface SchedulerLoad {
@@ -55,11 +56,13 @@ public interface SchedulerLoad {
 
     Reuse reuse(Scheduler.Request request);
 
-    /** Names the node of each stage. Until then, all stages count as one machine. */
-    void runsOn(List<NodeId> nodes);
+    /** Names the stages, and the table that their times go to. */
+    void runsOn(List<Frame.StageEntry> stages, NodeSpeeds speeds);
 
-    /** Null until it is measured. */
-    @Nullable PipelineSpeed speed();
+    PipelineSpeed speed();
+
+    /** Tells when all pipelines together have a crowd, so that throughput comes first here too. */
+    void crowdedIf(BooleanSupplier isSo);
 
     /**
      * The prompt for which all other requests may wait, while further machines prefill it; 0 if there is none.

@@ -1,13 +1,13 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.UpkeepInput;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.placement.LayerInventory.Holding;
+import shoal.codec.pipeline.MemoryAccount;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
 
 /** The longest context that the nodes have memory for, and when their stages must be set up anew to offer it. */
 final class ContextCapacity {
@@ -116,7 +116,7 @@ final class ContextCapacity {
 
     /** Whether a node that serves holds fewer positions than these. */
     boolean isShort(int positions) {
-        List<Holding> stages = routes.serving == null ? List.of() : LayerInventory.stagesOf(routes.serving);
+        List<Holding> stages = routes.serving == null ? List.of() : Holding.stagesOf(routes.serving);
         // A node that pages experts seems to hold none.
         return stages.stream()
                 .mapToInt(stage -> contextOf(stage.node(), stages, positions))
@@ -125,9 +125,9 @@ final class ContextCapacity {
 
     /** Whether a move brings paged experts into the memory of more nodes, which is worth a pause. */
     boolean easesPaging(PipelineSetupJob moving, Way old) {
-        return pages(LayerInventory.stagesOf(old), moving.context)
+        return pages(Holding.stagesOf(old), moving.context)
                 && (Set.copyOf(moving.nodes).size() > Set.copyOf(old.nodes()).size()
-                        || !pages(LayerInventory.stagesOf(moving.cut, moving.nodes), moving.context));
+                        || !pages(Holding.stagesOf(moving.cut, moving.nodes), moving.context));
     }
 
     boolean pages(List<Holding> stages, int positions) {
@@ -139,15 +139,26 @@ final class ContextCapacity {
 
     /** Whether a node would offer its new stages a shorter context, because it still computes its old ones. */
     boolean isCramped(PipelineSetupJob moving, Way old) {
-        List<Holding> next = LayerInventory.stagesOf(moving.cut, moving.nodes);
-        // Layers that both routes have on a node lie in the same memory.
+        List<Holding> next = Holding.stagesOf(moving.cut, moving.nodes);
+        // A node counts none of its old layers against a new stage that has some of them too.
+        List<Holding> before = Holding.stagesOf(old);
         List<Holding> both = Stream.concat(
                         next.stream(),
-                        LayerInventory.stagesOf(old.cut(), old.nodes()).stream()
-                                .filter(stage -> next.stream().noneMatch(stage::overlaps)))
+                        before.stream().filter(stage -> next.stream().noneMatch(stage::overlaps)))
                 .toList();
         return moving.nodes.stream()
-                .anyMatch(node -> contextOf(node, both, moving.context) < contextOf(node, next, moving.context));
+                        .anyMatch(node -> contextOf(node, both, moving.context) < contextOf(node, next, moving.context))
+                || next.stream()
+                        .anyMatch(stage -> !before.contains(stage) && isRefused(stage, next, before, moving.context));
+    }
+
+    /** Whether a node would refuse a new stage beside the others. Only the old stages that share layers with this very one count as gone. */
+    private boolean isRefused(Holding stage, List<Holding> next, List<Holding> old, int positions) {
+        List<Holding> loaded = Stream.concat(next.stream(), old.stream().filter(other -> !stage.overlaps(other)))
+                .distinct()
+                .toList();
+        int least = MemoryAccount.leastContext(positions);
+        return contextOf(stage.node(), loaded, least) < contextOf(stage.node(), next, least);
     }
 
     private int contextOf(NodeId node, List<Holding> stages, int most) {

@@ -1,44 +1,25 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.Privacy;
-import shoal.codec.pipeline.CutCosts;
-import shoal.codec.pipeline.ModelParts;
-import shoal.codec.pipeline.Standing;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Standing;
 
-/**
- * The inventory of loaded layers: which nodes have which, how the model is cut now, and what idle nodes should load. Such
- * a node is a spare for whole shards of the cut. If it is too small for any, it holds a <em>reserve</em>: as many
- * layers as fit, of those that have no spare. Several reserves can replace a large node together, and a node's speed is
- * measured only once it has layers.
- */
+/** The inventory of loaded layers: which nodes have which, which are being loaded, and how the primary is cut now. */
 final class LayerInventory {
-    /** Layers on a node. */
-    record Holding(NodeId node, LayerRange layers) {
-        boolean overlaps(Holding other) {
-            return node.equals(other.node)
-                    && layers.first() <= other.layers.last()
-                    && other.layers.first() <= layers.last();
-        }
-    }
-
     private ModelParts parts;
 
     /** A spare needs no more room than this. One with a shorter context than its stage is better than none. */
@@ -47,7 +28,7 @@ final class LayerInventory {
     /** Of each range's nodes, the first one computes it if it is in the cut. */
     private final Map<LayerRange, List<NodeId>> ready = new HashMap<>();
 
-    private final Set<Holding> making = new HashSet<>();
+    private final Set<Holding> making = new LinkedHashSet<>();
     private final Set<Holding> failed = new HashSet<>();
     private final Map<NodeId, LayerRange> reserves = new HashMap<>();
     /** The node that has computed each range last. It may be gone. */
@@ -87,6 +68,11 @@ final class LayerInventory {
                         .sorted(Comparator.comparing(node -> !keepsBits(node, layers)))
                         .toList())
                 .toList());
+    }
+
+    /** Whether a node gives the bits of one of the stages. */
+    boolean keepsBits(NodeId node) {
+        return cut.stream().anyMatch(layers -> keepsBits(node, layers));
     }
 
     private boolean keepsBits(NodeId node, LayerRange layers) {
@@ -181,6 +167,10 @@ final class LayerInventory {
         return cut.contains(holding.layers()) || holding.layers().equals(reserves.get(holding.node()));
     }
 
+    boolean hasFailed(NodeId node) {
+        return failed.stream().anyMatch(each -> each.node().equals(node));
+    }
+
     /** Allows failed loads to be tried again. */
     void forgiveFailures() {
         failed.clear();
@@ -195,110 +185,64 @@ final class LayerInventory {
         }
     }
 
+    /** Whether a spare of the primary is being loaded. */
+    boolean isMakingSpares() {
+        return making.stream().anyMatch(each -> cut.contains(each.layers()));
+    }
+
+    /** A node that joins a pipeline holds no reserve any more. */
+    void dropReserve(NodeId node) {
+        reserves.remove(node);
+    }
+
     boolean isMaking() {
         return !making.isEmpty();
     }
 
-    /**
-     * Chooses the spares and reserves that are still missing. They count as being made from now on.
-     *
-     * @param copies so many nodes are enough for a shard, with the one that computes it
-     */
-    List<Holding> nextSpares(List<Member> working, int copies) {
-        if (planned().holders().stream().allMatch(nodes -> nodes.size() >= copies)) {
-            return List.of();
-        }
-        var next = new ArrayList<Holding>();
-        List<Long> sizes = cut.stream().map(spareParts()::memory).toList();
-        List<PlacementPlanner.Candidate> candidates = working.stream()
-                .filter(node -> !reserves.containsKey(node.id()))
-                .sorted(Comparator.comparing(node -> cut.stream().noneMatch(layers -> keepsBits(node.id(), layers))))
-                .map(this::candidate)
-                .toList();
-        Set<Standing.Spare> barred = inCut(failed);
-        Privacy privacy = parts.privacyOf(cut);
-        Standing planned = planned();
-        for (Standing.Spare spare = planned.nextSpare(sizes, candidates, barred, privacy);
-                spare != null && planned.holders().get(spare.shard()).size() < copies;
-                spare = planned.nextSpare(sizes, candidates, barred, privacy)) {
-            planned = planned.with(spare.shard(), spare.node());
-            next.add(new Holding(spare.node(), cut.get(spare.shard())));
-        }
-        for (Member node : working) {
-            if (node.pinned() == null && !planned.holdsAny(node.id()) && !reserves.containsKey(node.id())) {
-                Holding reserve = reserve(node, planned);
-                if (reserve != null && !failed.contains(reserve)) {
-                    reserves.put(node.id(), reserve.layers());
-                    next.add(reserve);
-                }
-            }
-        }
-        making.addAll(next);
-        return next;
+    /** Counts a spare, a reserve or a replica's stage as being loaded. Returns false if it is there, on its way, or has failed. */
+    boolean begin(Holding holding) {
+        return !holds(holding) && !failed.contains(holding) && making.add(holding);
     }
 
-    private ModelParts spareParts() {
-        return parts.withContext(Math.min(context(), spareContext));
+    /**
+     * Asks the {@link SparePlanner} what these nodes should load. It counts as being made from now on.
+     *
+     * @param nodes the fastest first
+     */
+    List<Holding> nextSpares(List<Member> nodes, int copies) {
+        return nextSpares(nodes, copies, _ -> true);
+    }
+
+    /** The same, as if only some of the present spares were there. */
+    List<Holding> nextSpares(List<Member> nodes, int copies, Predicate<NodeId> counts) {
+        var holders = new Standing(planned().holders().stream()
+                .map(all -> all.stream().filter(counts).toList())
+                .toList());
+        List<Holding> next = new SparePlanner(parts.withContext(Math.min(context(), spareContext)), cut)
+                .missing(
+                        holders,
+                        reserves.values(),
+                        nodes.stream()
+                                .filter(node -> !reserves.containsKey(node.id()))
+                                .sorted(Comparator.comparing(node -> !keepsBits(node.id())))
+                                .toList(),
+                        failed,
+                        copies);
+        next.stream()
+                .filter(each -> !cut.contains(each.layers()))
+                .forEach(reserve -> reserves.put(reserve.node(), reserve.layers()));
+        making.addAll(next);
+        return next;
     }
 
     /** Returns the holdings as they will be once all spares have loaded. */
     Standing planned() {
         Standing planned = standing();
-        for (Standing.Spare spare : inCut(making)) {
-            planned = planned.with(spare.shard(), spare.node());
-        }
-        return planned;
-    }
-
-    private Set<Standing.Spare> inCut(Set<Holding> holdings) {
-        return holdings.stream()
-                .filter(holding -> cut.contains(holding.layers()))
-                .map(holding -> new Standing.Spare(holding.node(), cut.indexOf(holding.layers())))
-                .collect(Collectors.toSet());
-    }
-
-    private PlacementPlanner.Candidate candidate(Member node) {
-        Set<Integer> held = IntStream.range(0, cut.size())
-                .filter(shard -> node.has(cut.get(shard)))
-                .boxed()
-                .collect(Collectors.toSet());
-        return new PlacementPlanner.Candidate(node.id(), node.memoryBytes(), held, node.pinned());
-    }
-
-    /** The first run of layers that only their computing node has, as far as it fits. */
-    private @Nullable Holding reserve(Member node, Standing planned) {
-        var bare = new BitSet();
-        for (int shard = 0; shard < cut.size(); shard++) {
-            if (planned.holders().get(shard).size() < 2) {
-                parts.within(cut.get(shard))
-                        .filter(part -> parts.privacy().allows(node.id(), part))
-                        .forEach(bare::set);
+        for (Holding spare : making) {
+            if (cut.contains(spare.layers())) {
+                planned = planned.with(cut.indexOf(spare.layers()), spare.node());
             }
         }
-        reserves.values().forEach(layers -> parts.within(layers).forEach(bare::clear));
-        int first = bare.stream()
-                .filter(part -> spareParts().memory(part, part) <= node.memoryBytes())
-                .findFirst()
-                .orElse(-1);
-        if (first < 0) {
-            return null;
-        }
-        // A stage cannot span shard files, and a cut that is as fine as the parts is one of files.
-        int most = cut.size() == parts.ranges().size() ? first : parts.ranges().size() - 1;
-        int last = first;
-        while (last < most && bare.get(last + 1) && spareParts().memory(first, last + 1) <= node.memoryBytes()) {
-            last++;
-        }
-        return new Holding(node.id(), parts.layers(first, last));
-    }
-
-    static List<Holding> stagesOf(Way way) {
-        return stagesOf(way.cut(), way.nodes());
-    }
-
-    static List<Holding> stagesOf(List<LayerRange> cut, List<NodeId> nodes) {
-        return IntStream.range(0, cut.size())
-                .mapToObj(shard -> new Holding(nodes.get(shard), cut.get(shard)))
-                .toList();
+        return planned;
     }
 }

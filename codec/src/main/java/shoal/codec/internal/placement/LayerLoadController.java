@@ -1,12 +1,7 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.UpkeepEffect;
-import shoal.codec.pipeline.UpkeepInput;
-import shoal.codec.pipeline.ModelParts;
-import shoal.codec.pipeline.Standing;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -20,11 +15,22 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.placement.LayerInventory.Holding;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Standing;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
 import shoal.codec.wire.Urgency;
 
-/** Orders loads and unloads, and keeps the {@link LayerInventory} true to their results. Idle nodes get spares, and what nothing needs is dropped. */
+/**
+ * Orders the loads and unloads that bring the nodes to the {@link Layout} and the {@link SparePlanner}'s choice, and keeps the
+ * {@link LayerInventory} true to their results.
+ */
 final class LayerLoadController {
+    /** An idle node takes the place of a spare if it is so many times as fast. */
+    private static final double CLEARLY_FASTER = 1.05;
+
     private enum Purpose {
         STAGE,
         SPARE,
@@ -46,7 +52,14 @@ final class LayerLoadController {
     /** Loads whose nodes were lost meanwhile. A node that was only cut off goes on with them. */
     private final Set<Holding> unanswered = new LinkedHashSet<>();
 
+    /** The nodes that are to drop layers once their replica has handed its requests over. */
+    private final Set<NodeId> evicting = new HashSet<>();
+
     private @Nullable LayerInventory inventory;
+    private Layout layout = Layout.LONE;
+
+    /** The layout that comes into force when the primary has moved. */
+    private @Nullable Layout expected;
 
     /** Whether nodes may hold layers that nothing needs. */
     private boolean untidy;
@@ -74,15 +87,85 @@ final class LayerLoadController {
     }
 
     boolean keeps(Holding holding) {
-        return inventory != null && !lean && inventory.holds(holding) && inventory.isWanted(holding);
+        return inventory != null && !lean && inventory.holds(holding) && isPlanned(holding);
+    }
+
+    Layout layout() {
+        return layout;
+    }
+
+    void adopt(Layout next) {
+        layout = next;
+        expected = null;
+        untidy = true;
+        next.holdings().forEach(holding -> inventory().dropReserve(holding.node()));
+    }
+
+    /** @param next null if the move that begins leaves the layout alone */
+    void expect(@Nullable Layout next) {
+        expected = next;
+    }
+
+    boolean expectsReplan() {
+        return expected != null && expected.requests() > 1;
+    }
+
+    /** A primary is put to use. */
+    void follow(Way way) {
+        adopt(
+                expected != null && expected.cut().equals(way.cut())
+                        ? expected
+                        : expected != Layout.LONE && layout.cut().equals(way.cut()) ? layout : Layout.LONE);
+    }
+
+    /** Whether a node could take a place in a replica. */
+    boolean mayLoad(NodeId node) {
+        return keepsSpares
+                && !lean
+                && registry.memoryBytes(node) > 0
+                && !inventory().hasFailed(node);
+    }
+
+    /** Whether any node is on its way to the plan. */
+    boolean isBusy() {
+        return !transfers.isEmpty() || !evicting.isEmpty();
+    }
+
+    Set<NodeId> evicting() {
+        return evicting;
+    }
+
+    /** Whether the layout gives this node a place in a replica, and the primary has not taken it since. */
+    boolean isInReplica(NodeId node) {
+        return layout.cut().equals(inventory().cut())
+                && layout.replicas().stream().anyMatch(way -> way.runsOn(node))
+                && (routes.serving == null || !routes.serving.runsOn(node))
+                && (routes.job == null || !routes.job.nodes.contains(node));
+    }
+
+    private boolean isPlanned(Holding holding) {
+        return isInReplica(holding.node())
+                ? layout.holdings().contains(holding)
+                : inventory().isWanted(holding);
     }
 
     StageLoadProgress stageLoads() {
         return loads;
     }
 
+    void rest() {
+        adopt(Layout.LONE);
+        evicting.clear();
+        inventory().clear();
+    }
+
     void tidySoon() {
         untidy = true;
+    }
+
+    /** A set-up may need the layers that were to be dropped, so its end decides anew. */
+    void postponeEvictions() {
+        evicting.clear();
     }
 
     void tidyIfDue() {
@@ -100,7 +183,7 @@ final class LayerLoadController {
         inventory().cutAs(cut);
         // The last coordinator's machine has often taken a stage with it, and a spare must not wait for a plan.
         Stream.concat(
-                        LayerInventory.stagesOf(cut, nodes).stream(),
+                        Holding.stagesOf(cut, nodes).stream(),
                         registry.working().stream().flatMap(node -> registry.holdings(node.id()).stream()))
                 .filter(holding -> registry.has(holding.node()) && cut.contains(holding.layers()))
                 .forEach(inventory()::add);
@@ -115,7 +198,7 @@ final class LayerLoadController {
             List<Holding> gone = inventory().of(node.id()).stream()
                     .filter(holding ->
                             !before.contains(holding) && !node.loaded().contains(holding.layers()))
-                    .filter(Predicate.not(LayerInventory.stagesOf(routes.serving)::contains))
+                    .filter(Predicate.not(Holding.stagesOf(routes.serving)::contains))
                     .toList();
             gone.forEach(inventory()::remove);
             return !gone.isEmpty();
@@ -139,6 +222,9 @@ final class LayerLoadController {
         int before = factor.copies();
         boolean paused = factor.pauses();
         factor.observe(turn, registry.isLarge() ? registry.size() : 0, inventory != null && inventory.isMaking());
+        if (factor.copies() < before && factor.copies() <= layout.replicas().size()) {
+            adopt(Layout.LONE);
+        }
         return factor.copies() != before || factor.pauses() != paused;
     }
 
@@ -152,6 +238,27 @@ final class LayerLoadController {
         return factor.deadlineNanos();
     }
 
+    /** Transfers go first to what shortens a failover, so the replicas with other cuts wait for the primary's spares. */
+    private List<Holding> nextLoads(List<Member> free) {
+        Set<NodeId> ready = free.stream()
+                .filter(node -> node.memoryBytes() > 0 && isInReplica(node.id()))
+                .map(Member::id)
+                .filter(node -> registry.holdings(node).stream().allMatch(this::isPlanned))
+                .collect(Collectors.toSet());
+        var next = new ArrayList<Holding>();
+        for (Holding stage : layout.holdings()) {
+            if (ready.contains(stage.node())
+                    && (inventory().cut().contains(stage.layers())
+                            || !inventory().isMakingSpares())
+                    && inventory().begin(stage)) {
+                next.add(stage);
+            }
+        }
+        next.addAll(
+                nextSpares(free.stream().filter(node -> !isInReplica(node.id())).toList()));
+        return next;
+    }
+
     private List<Holding> nextSpares(List<Member> free) {
         if (registry.isGrowing(turn.nowNanos())) {
             pauseSpares();
@@ -162,7 +269,16 @@ final class LayerLoadController {
         if (!registry.isLarge()) {
             return inventory().nextSpares(free, Integer.MAX_VALUE);
         }
-        var next = new ArrayList<>(inventory().nextSpares(free, factor.copies()));
+        Predicate<NodeId> isFast = fastEnough();
+        var next = new ArrayList<>(inventory()
+                .nextSpares(
+                        free.stream()
+                                .filter(node ->
+                                        isFast.test(node.id()) && inventory().keepsBits(node.id()))
+                                .toList(),
+                        factor.copies(),
+                        isFast));
+        next.addAll(inventory().nextSpares(free, factor.copies()));
         Set<String> measured = inventory().planned().holders().stream()
                 .flatMap(List::stream)
                 .map(registry.kinds)
@@ -177,14 +293,34 @@ final class LayerLoadController {
         return next;
     }
 
+    /** The nodes that are about as fast as the best that a large swarm could have as its few spares. Only probes compare idle nodes too. */
+    private Predicate<NodeId> fastEnough() {
+        Set<NodeId> computing = routes.serving == null ? Set.of() : Set.copyOf(routes.serving.nodes());
+        double least = registry.working().stream()
+                .filter(node -> node.memoryBytes() > 0
+                        && !computing.contains(node.id())
+                        && inventory().keepsBits(node.id()))
+                .map(node -> registry.speeds.probe(node.id()))
+                .sorted(Comparator.reverseOrder())
+                .limit((factor.copies() - 1L) * computing.size())
+                .reduce((_, slower) -> slower)
+                .orElse(0.0);
+        return node -> computing.contains(node) || CLEARLY_FASTER * registry.speeds.probe(node) >= least;
+    }
+
     /** Frees the spares that neither safety nor the demand calls for. Their layers stay on the disks. */
     void unloadSurplus() {
         if (!registry.isLarge() || turn.answers() > 0 || inventory().isMaking()) {
             return;
         }
         List<List<NodeId>> holders = inventory().standing().holders();
+        Predicate<NodeId> isFast = fastEnough();
         Set<NodeId> needed = holders.stream()
-                .flatMap(nodes -> nodes.stream().limit(factor.copies()))
+                .flatMap(nodes -> nodes.stream()
+                        .sorted(Comparator.comparing(
+                                        (NodeId node) -> !inventory().keepsBits(node))
+                                .thenComparing(node -> !isFast.test(node)))
+                        .limit(factor.copies()))
                 .collect(Collectors.toSet());
         Set<String> measured = needed.stream().map(registry.kinds).collect(Collectors.toCollection(HashSet::new));
         for (Member node : registry.working()) {
@@ -193,6 +329,7 @@ final class LayerLoadController {
                     .toList();
             if (!spares.isEmpty()
                     && node.pinned() == null
+                    && !isInReplica(node.id())
                     && !needed.contains(node.id())
                     && !(spares.stream().anyMatch(inventory()::holds)
                             && measured.add(registry.kinds.apply(node.id())))) {
@@ -205,12 +342,13 @@ final class LayerLoadController {
         Standing now = inventory().standing();
         List<Member> free = registry.working().stream()
                 .filter(node -> routes.job == null || !routes.job.nodes.contains(node.id()))
-                .filter(node -> !isUnloading(node.id()))
+                .filter(node -> !isUnloading(node.id()) && !evicting.contains(node.id()))
+                .sorted(Comparator.comparingDouble(node -> -registry.speeds.probe(node.id())))
                 .toList();
-        for (Holding spare : keepsSpares && !lean ? nextSpares(free) : List.<Holding>of()) {
+        for (Holding spare : keepsSpares && !lean ? nextLoads(free) : List.<Holding>of()) {
             int shard = inventory().cut().indexOf(spare.layers());
             if (shard < 0) {
-                // A reserve belongs to no shard of the cut.
+                // A reserve, or a stage of a replica with its own cut, belongs to no shard of the primary.
                 loadSpare(spare, 0, List.of());
             } else {
                 loadSpare(spare, shard, now.besides(shard));
@@ -223,6 +361,12 @@ final class LayerLoadController {
         }
     }
 
+    boolean isLoadingSpare(NodeId node) {
+        return transfers.values().stream()
+                .anyMatch(each ->
+                        each.purpose() == Purpose.SPARE && each.holding().node().equals(node));
+    }
+
     /** The memory for a spare may be free only afterwards. */
     boolean isUnloading(NodeId node) {
         return transfers.values().stream()
@@ -231,12 +375,21 @@ final class LayerLoadController {
     }
 
     void unloadUnwanted() {
-        untidy = false;
+        evicting.clear();
         for (NodeId node : registry.ids()) {
-            registry.holdings(node).stream()
+            List<Holding> unwanted = registry.holdings(node).stream()
                     .filter(holding -> !isWanted(holding))
-                    .forEach(this::unload);
+                    .toList();
+            // A primary, another model or the machine's user must not wait for the memory.
+            boolean mayWait =
+                    !lean && registry.memoryBytes(node) > 0 && routes.serving != null && !routes.serving.runsOn(node);
+            if (!unwanted.isEmpty() && mayWait && registry.runsReplica.test(node)) {
+                evicting.add(node);
+            } else {
+                unwanted.forEach(this::unload);
+            }
         }
+        untidy = !evicting.isEmpty();
     }
 
     /** Has the nodes of this route drop all but their stages, and returns whether they hold more. */
@@ -244,7 +397,7 @@ final class LayerLoadController {
         List<Holding> spares = way.nodes().stream()
                 .distinct()
                 .flatMap(node -> registry.holdings(node).stream())
-                .filter(Predicate.not(LayerInventory.stagesOf(way)::contains))
+                .filter(Predicate.not(Holding.stagesOf(way)::contains))
                 .toList();
         spares.forEach(this::unload);
         return !spares.isEmpty();
@@ -253,8 +406,8 @@ final class LayerLoadController {
     private boolean isWanted(Holding holding) {
         // A node that offers no memory keeps no spares.
         return (lean || registry.memoryBytes(holding.node()) == 0) && routes.serving != null
-                ? LayerInventory.stagesOf(routes.serving).contains(holding)
-                : inventory().isWanted(holding);
+                ? Holding.stagesOf(routes.serving).contains(holding)
+                : isPlanned(holding);
     }
 
     long unload(Holding holding) {

@@ -1,9 +1,9 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.LinkTimes;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.stream.IntStream;
+import shoal.codec.pipeline.LinkTimes;
 
 /** Groups nodes into sites: those that short links connect. Nodes are numbers as in {@link PlacementSearch}, the coordinator last. */
 final class LocalityGroups {

@@ -1,7 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Member;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -12,10 +10,14 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.Way;
 
 /** The nodes that a coordinator knows, which of them are draining, and which layers they have in memory. */
 final class NodeRegistry {
@@ -34,14 +36,18 @@ final class NodeRegistry {
     /** Whether two nodes give the same bits. */
     BiPredicate<NodeId, NodeId> computeAlike = (_, _) -> true;
 
-    /** The swarm's nodes, on or off. */
-    int expected;
+    /** Whether a replica has requests on a node, or still hands them over. */
+    Predicate<NodeId> runsReplica = _ -> false;
+
+    final NodeSpeeds speeds = new NodeSpeeds();
+
+    boolean hasLargeRoster;
 
     private long arrivingSinceNanos;
     private long arrivingUntilNanos = Long.MIN_VALUE;
 
     boolean isLarge() {
-        return Math.max(expected, members.size()) > ControlPlane.SMALL_SWARM;
+        return hasLargeRoster || ControlPlane.isLarge(members.size());
     }
 
     int size() {
@@ -107,10 +113,8 @@ final class NodeRegistry {
         return loaded.getOrDefault(node, new TreeSet<>());
     }
 
-    List<LayerInventory.Holding> holdings(NodeId node) {
-        return loaded(node).stream()
-                .map(layers -> new LayerInventory.Holding(node, layers))
-                .toList();
+    List<Holding> holdings(NodeId node) {
+        return loaded(node).stream().map(layers -> new Holding(node, layers)).toList();
     }
 
     long memoryBytes(NodeId node) {

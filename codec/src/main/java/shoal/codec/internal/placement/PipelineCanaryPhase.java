@@ -1,7 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.UpkeepEffect;
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
@@ -10,6 +8,8 @@ import java.util.List;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.placement.PipelineSetupJob.Phase;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.Way;
 
 /** The last phase of a pipeline's set-up: sends a canary token through one route after another, each under a new epoch. */
 final class PipelineCanaryPhase {

@@ -1,10 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.UpkeepEffect;
-import shoal.codec.pipeline.UpkeepInput;
-import shoal.codec.pipeline.Standing;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -15,8 +10,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.placement.LayerInventory.Holding;
 import shoal.codec.internal.placement.PipelineSetupJob.Phase;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.Standing;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
 import shoal.codec.wire.ErrorCode;
 
 /** The middle phases of a pipeline's set-up: makes room on the nodes of a planned route, and has them load their stages. */
@@ -57,13 +56,14 @@ record PipelineLoadPhase(
         if (routes.serving != null && room.isCramped(routes.job, routes.serving)) {
             if (!room.isShort(routes.job.context)
                     && !room.easesPaging(routes.job, routes.serving)
+                    && !layers.expectsReplan()
                     && !registry.isLeaving(routes.serving)) {
                 outcomes.fail(routes.job, PipelineSetupOutcomes.NO_ROOM_FOR_BOTH + ".", false);
                 return;
             }
             Way old = routes.serving;
             routes.job.prepares = !registry.isLeaving(old)
-                    && LayerInventory.stagesOf(cut, nodes).stream()
+                    && Holding.stagesOf(cut, nodes).stream()
                             .anyMatch(stage -> !old.runsOn(stage.node())
                                     && !layers.inventory().holds(stage));
             if (!routes.job.prepares) {
@@ -109,9 +109,9 @@ record PipelineLoadPhase(
     /** A node that lacks the memory for its new layers first drops all that it does not compute. */
     private void clear(PipelineSetupJob running) {
         running.phase = Phase.CLEARING;
-        Set<Holding> stay = new HashSet<>(LayerInventory.stagesOf(running.cut, running.nodes));
+        Set<Holding> stay = new HashSet<>(Holding.stagesOf(running.cut, running.nodes));
         if (routes.serving != null) {
-            stay.addAll(LayerInventory.stagesOf(routes.serving));
+            stay.addAll(Holding.stagesOf(routes.serving));
         }
         layers.abandonLoads(running, stay);
         for (NodeId node : new LinkedHashSet<>(running.nodes)) {
@@ -159,7 +159,7 @@ record PipelineLoadPhase(
 
     private void loadStages(PipelineSetupJob running) {
         Standing then = layers.inventory().standing(running.cut).computedBy(running.nodes);
-        List<Holding> stages = LayerInventory.stagesOf(running.cut, running.nodes);
+        List<Holding> stages = Holding.stagesOf(running.cut, running.nodes);
         for (int shard = 0; shard < stages.size(); shard++) {
             boolean isCramped = running.prepares
                     && routes.serving != null

@@ -1,8 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.UpkeepEffect;
-import shoal.codec.pipeline.UpkeepInput;
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
@@ -11,6 +8,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.placement.PipelineSetupJob.Phase;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
 
 /** The first phases of a pipeline's set-up: waits for nodes, and finds the next route among the spares or by asking for a plan. */
 record PipelinePlanPhase(
@@ -152,7 +152,7 @@ record PipelinePlanPhase(
 
     private boolean isPossible(UpkeepInput.Planned plan) {
         return registry.hasAll(plan.nodes())
-                && LayerInventory.stagesOf(plan.cut(), plan.nodes()).stream().allMatch(layers.inventory()::allows);
+                && Holding.stagesOf(plan.cut(), plan.nodes()).stream().allMatch(layers.inventory()::allows);
     }
 
     /** A move for speed waits for a long prompt, which it would interrupt, and whose load distorts the nodes' measured speeds. Among nodes that page, it waits for any answer, since a new stage begins without its experts. */
@@ -161,20 +161,40 @@ record PipelinePlanPhase(
                 && routes.serving instanceof Way way
                 && (turn.prefillsLongPrompt()
                         || turn.answers() > 0
-                                && room.pages(LayerInventory.stagesOf(way), plan.context())
-                                && room.pages(LayerInventory.stagesOf(plan.cut(), plan.nodes()), plan.context()))
+                                && room.pages(Holding.stagesOf(way), plan.context())
+                                && room.pages(Holding.stagesOf(plan.cut(), plan.nodes()), plan.context()))
                 && way.nodes().stream()
                         .allMatch(node ->
                                 registry.memoryBytes(node) > 0); // A machine that stands back for its user offers none.
     }
 
     private void improved(UpkeepInput.Planned plan) {
+        Layout layout = rebalancing.takeLayout();
+        boolean isCurrent = rebalancing.isCurrent();
         if (rebalancing.accepts(plan, better -> isPossible(better) && !canWait(better))) {
+            layers.expect(layout);
+            tell(layout);
             loading.move(
                     plan.cut(),
                     plan.nodes(),
                     plan.context(),
                     room.isShort(plan.context()) ? "that gives a longer context" : "that suits the machines better");
+        } else if (layout != null && plan.cut().isEmpty() && isCurrent) {
+            tell(layout);
+            layers.adopt(layout);
+        }
+    }
+
+    private void tell(@Nullable Layout layout) {
+        if (layout != null
+                && layout.requests() > 1
+                && !layout.replicas().equals(layers.layout().replicas())) {
+            turn.note(
+                    false,
+                    "the machines are laid out for " + layout.requests() + " requests, in "
+                            + (layout.replicas().isEmpty()
+                                    ? "one pipeline"
+                                    : layout.replicas().size() + 1 + " pipelines"));
         }
     }
 

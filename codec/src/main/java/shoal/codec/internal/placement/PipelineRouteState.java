@@ -1,11 +1,11 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.UpkeepEffect;
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.Way;
 
 /** The route that serves, the one that has just broken, and the set-up of the next. */
 final class PipelineRouteState {

@@ -1,7 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Upkeep;
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
@@ -13,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.placement.LayerInventory.Holding;
+import shoal.codec.pipeline.Way;
 
 /** One attempt to set up a pipeline along a route through the nodes. {@link PlacementReconciler} draws its phases. */
 final class PipelineSetupJob {

@@ -1,13 +1,13 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Upkeep;
-import shoal.codec.pipeline.UpkeepEffect;
-import shoal.codec.pipeline.Standing;
 import java.util.List;
 import java.util.Set;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.placement.PipelineSetupJob.Phase;
+import shoal.codec.pipeline.Standing;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.Way;
 
 /** Ends a pipeline's set-up: its route is put to use, or the set-up fails, or a loss overtakes it. */
 record PipelineSetupOutcomes(
@@ -40,8 +40,9 @@ record PipelineSetupOutcomes(
             layers.inventory().countContext(running.context);
         }
         layers.inventory().cutAs(way.cut());
-        LayerInventory.stagesOf(way).forEach(layers.inventory()::add);
+        Holding.stagesOf(way).forEach(layers.inventory()::add);
         layers.inventory().computedBy(way.nodes());
+        layers.follow(way);
         turn.add(new UpkeepEffect.Watch(Set.copyOf(way.nodes())));
         int beforeSpares = turn.effects().size();
         layers.unloadUnwanted();
@@ -61,6 +62,7 @@ record PipelineSetupOutcomes(
     void fail(PipelineSetupJob failed, String why, boolean impossible) {
         routes.job = null;
         layers.tidySoon();
+        layers.expect(null);
         if (routes.serving != null && failed.tooLarge != null && registry.isLeaving(routes.serving)) {
             interruptForHandOver(routes.serving);
         } else if (routes.serving != null) {

@@ -3,7 +3,6 @@ package shoal.codec.internal.placement;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.placement.LayerInventory.Holding;
 
 /** Remembers why no route could be made, and which node may be at fault. */
 final class PlacementFailures {

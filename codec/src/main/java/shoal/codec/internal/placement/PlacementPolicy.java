@@ -7,7 +7,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
@@ -21,13 +23,20 @@ import shoal.codec.pipeline.Moving;
 import shoal.codec.pipeline.Placement;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.Way;
 
 /**
  * Decides where a model's layers go, and whether they move. It chooses the nodes, the cuts and the context that {@link Fitting} is
- * asked about. It is pure, but a search among many nodes takes seconds.
+ * asked about, and leaves a load to the {@link LayoutPlanner}. It is pure, but a search among many nodes takes seconds.
  */
 public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, Questions questions) {
+    /** Once a load is over, the primary is cut anew if a lone request takes so much longer there. */
+    private static final double LONE_SLOWDOWN = 1.045;
+
+    /** Under a load each pipeline gets room for so many usual requests, since fewer would not keep its machines busy. */
+    private static final int ROOM_FOR_REQUESTS = 8;
+
     /**
      * @param shards the present cut
      * @param finest the layers of an unsplit model, and else the shards
@@ -85,29 +94,162 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /**
-     * @param better null if the layers stay
+     * @param better null if the primary stays
+     * @param context that the better primary has room for
+     * @param layout of the other nodes; null if it stays
      * @param shares as {@link PlacementPolicy#shares}, whether the layers move or stay
      */
-    public record Move(Fitting.@Nullable Fit better, Map<NodeId, ExpertShare> shares) {}
+    public record Move(
+            @Nullable Way better, int context, @Nullable Layout layout, Map<NodeId, ExpertShare> shares) {
+        /** The answer to the search with this ticket. */
+        public UpkeepInput.Planned planned(long ticket, long searchNanos) {
+            return better == null
+                    ? new UpkeepInput.Planned(ticket, List.of(), List.of(), searchNanos, 0)
+                    : new UpkeepInput.Planned(ticket, better.cut(), better.nodes(), searchNanos, context);
+        }
+    }
 
     /** @throws PlacementPlanner.NoPlacementException if the nodes do not hold the least context */
     public Fitting.Fit place(Occasion occasion) {
-        return place(occasion, null);
+        return Fitting.evened(place(occasion, null));
     }
 
-    /** Looks for a placement that is worth moving to. It throws as {@link #place} does. */
-    public Move improve(Way now) {
-        Fitting.Fit best = place(
-                Occasion.IDEAL,
-                Set.copyOf(now.nodes()).size() == 1 ? now.nodes().getFirst() : null);
-        boolean relievesOne = nodes.stream()
+    /** Looks for a plan that is worth moving to. It throws as {@link #place} does. */
+    public Move improve(Way now, Situation situation) {
+        if (underLoad(now, situation) instanceof Loaded loaded) {
+            if (loaded.better() instanceof LayoutPlanner.Plan plan) {
+                return new Move(
+                        isSame(plan.primary(), now) ? null : plan.primary(), loaded.context, plan.layout(), Map.of());
+            } else if (!loaded.mustMove) {
+                return new Move(null, 0, null, Map.of());
+            }
+        }
+        Fitting.Fit best = place(Occasion.IDEAL, trunkOf(now));
+        Layout layout = situation.layout();
+        PlacementPlan chosen = relievesOne(best, now) || layout.requests() > 1 && slowsLoneRequest(best, now)
+                ? best.plan()
+                : clearlyBetter(best, now);
+        if (chosen != null) {
+            Fitting.Fit fit =
+                    chosen == best.plan() ? Fitting.evened(best) : new Fitting.Fit(best.cut(), chosen, best.mixture());
+            return new Move(way(fit), fit.context(), Layout.LONE, shares(best.mixture()));
+        }
+        // Whole replicas stay for the next load, since they are spares too.
+        Layout kept = situation.replicas().containsAll(layout.replicas())
+                ? new Layout(layout.cut(), layout.replicas(), 1, layout.among(), 0)
+                : Layout.LONE;
+        return new Move(null, 0, kept.equals(layout) || situation.isUnsettled() ? null : kept, shares(best.mixture()));
+    }
+
+    /** The pipelines that the load has, or is about to get; null if there is no load that replicas could take. */
+    public @Nullable LoadForecast forecast(Way now, Situation situation) {
+        if (!(underLoad(now, situation) instanceof Loaded loaded)) {
+            return null;
+        }
+        LayoutPlanner.Plan better = loaded.better();
+        LayoutPlanner.Plan plan = better == null ? loaded.planner.standing() : better;
+        return new LoadForecast(
+                situation.demand(),
+                Stream.concat(Stream.of(plan.primary()), plan.layout().replicas().stream())
+                        .toList(),
+                plan.tokensPerSecond(),
+                better == null);
+    }
+
+    /** @param others as in {@link LayoutPlanner#better} */
+    private record Loaded(LayoutPlanner planner, int context, boolean mustMove, List<Way> others) {
+        LayoutPlanner.@Nullable Plan better() {
+            return planner.better(mustMove, others);
+        }
+    }
+
+    /** Null without a load, and where one pipeline must take it: with pinned nodes, or with experts that do not fit. */
+    private @Nullable Loaded underLoad(Way now, Situation situation) {
+        Demand demand = situation.demand();
+        if (demand.requests() < 2) {
+            return null;
+        }
+        // The search for one sequence is quick, and it chooses the nodes and the least context.
+        Fitting.Fit lone = new PlacementPolicy(
+                        model,
+                        new Settings(settings.placeBy, true, settings.neededContext, settings.longestContext),
+                        nodes,
+                        (parts, among, keep) ->
+                                questions.ask(parts, among, keep).withSequences(1))
+                .place(Occasion.IDEAL, trunkOf(now));
+        PlacementPlanner.Question question = lone.cut().question();
+        if (lone.mixture() != null && lone.mixture().chosen().kind() != MixturePlanner.Kind.LAYERS
+                || question.candidates().stream()
+                        .anyMatch(node -> node.pinned() != null
+                                || !situation.speeds().speeds().containsKey(node.id()))
+                || !(standing(lone, now) instanceof Placement standing)) {
+            return null;
+        }
+        boolean isPresent = question.candidates().stream()
+                .map(PlacementPlanner.Candidate::id)
+                .toList()
+                .containsAll(now.nodes());
+        boolean mustMove =
+                relievesOne(lone, now) || isPresent && Moving.lengthensContext(question, lone.plan(), standing);
+        if (!isPresent && !mustMove) {
+            return null;
+        }
+        int positions = (int) Math.min(
+                Integer.MAX_VALUE / 2, (long) Math.min(demand.requests(), ROOM_FOR_REQUESTS) * demand.length());
+        Fitting.Cut cut = lone.cut();
+        if (positions > lone.context() && positions <= settings.longestContext) {
+            cut = new Fitting.Cut(cut.parts(), question.withContext(positions));
+        }
+        Map<NodeId, Long> loadedBytes = nodes.stream()
+                .collect(Collectors.toMap(
+                        Node::id,
+                        node -> node.loadedBytes.values().stream()
+                                .mapToLong(Long::longValue)
+                                .sum()));
+        return new Loaded(
+                new LayoutPlanner(
+                        new ThroughputModel(cut, demand, situation.speeds(), loadedBytes),
+                        situation,
+                        now,
+                        !model.isUnsplit),
+                cut.question().cuts().positions(),
+                mustMove,
+                cut == lone.cut() || mustMove ? List.of(way(lone)) : List.of());
+    }
+
+    private static boolean isSame(Way one, Way other) {
+        return Holding.stagesOf(one).equals(Holding.stagesOf(other));
+    }
+
+    private Way way(Fitting.Fit fit) {
+        Stages stages = stages(fit);
+        return new Way(Epoch.FIRST, stages.cut, stages.computing());
+    }
+
+    private static @Nullable NodeId trunkOf(Way now) {
+        return Set.copyOf(now.nodes()).size() == 1 ? now.nodes().getFirst() : null;
+    }
+
+    /** Whether a node that stands back computes now, and the others can do without it. */
+    private boolean relievesOne(Fitting.Fit best, Way now) {
+        return nodes.stream()
                 .anyMatch(node -> node.standsBack
                         && now.runsOn(node.id)
                         && best.cut().question().candidates().stream()
                                 .noneMatch(each -> each.id().equals(node.id)));
-        PlacementPlan chosen = relievesOne ? best.plan() : clearlyBetter(best, now);
-        return new Move(
-                chosen == null ? null : new Fitting.Fit(best.cut(), chosen, best.mixture()), shares(best.mixture()));
+    }
+
+    /** A primary that was cut for a load has no claim to the doubt that otherwise keeps layers in place. */
+    private boolean slowsLoneRequest(Fitting.Fit best, Way now) {
+        PlacementPlanner.Question question = best.cut().question();
+        return question.sequences() == 1
+                && question.candidates().stream()
+                        .map(PlacementPlanner.Candidate::id)
+                        .toList()
+                        .containsAll(now.nodes())
+                && standing(best, now) instanceof Placement standing
+                && PlacementPlanner.predict(question, standing).tokenNanos()
+                        > LONE_SLOWDOWN * best.plan().tokenNanos();
     }
 
     /** The longest context, up to so many positions, that a move could give with all experts in memory; 0 if no move is possible. */
@@ -231,18 +373,22 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
         return !node.loadedBytes.keySet().containsAll(stages) && stayingBytes > node.memoryBytes / 4 * 3;
     }
 
-    /** Returns a plan that is clearly better than the present pipeline, or null. */
-    private @Nullable PlacementPlan clearlyBetter(Fitting.Fit best, Way now) {
+    /** The present primary in the parts of this fit; null if its stages are not made of those. */
+    private static @Nullable Placement standing(Fitting.Fit fit, Way now) {
         var byPart = new ArrayList<List<NodeId>>();
-        for (LayerRange part : best.cut().ranges()) {
+        for (LayerRange part : fit.cut().ranges()) {
             IntStream.range(0, now.cut().size())
                     .filter(stage -> now.cut().get(stage).contains(part))
                     .forEach(stage -> byPart.add(List.of(now.nodes().get(stage))));
         }
-        if (byPart.size() != best.cut().parts().size()) {
+        return byPart.size() == fit.cut().parts().size() ? new Placement(byPart) : null;
+    }
+
+    /** Returns a plan that is clearly better than the present pipeline, or null. */
+    private @Nullable PlacementPlan clearlyBetter(Fitting.Fit best, Way now) {
+        if (!(standing(best, now) instanceof Placement standing)) {
             return null;
         }
-        var standing = new Placement(byPart);
         PlacementPlanner.Question question = best.cut().question();
         boolean isDue = best.mixture() != null
                 && (shares(best.mixture()).isEmpty()

@@ -1,16 +1,7 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Upkeep;
-import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.UpkeepEffect;
-import shoal.codec.pipeline.UpkeepInput;
-import shoal.codec.pipeline.ModelParts;
-import shoal.codec.pipeline.LikeSpeeds;
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -18,13 +9,23 @@ import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
+import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.placement.PipelineSetupJob.Phase;
+import shoal.codec.pipeline.LikeSpeeds;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
 import shoal.codec.wire.ErrorCode;
 
 /**
@@ -160,23 +161,85 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
     }
 
     /** Whether a node has these layers loaded, and is to keep them. Its last report may be older than an unload. */
-    public boolean keeps(NodeId node, LayerRange range) {
-        return layers.keeps(new LayerInventory.Holding(node, range));
+    public boolean keeps(Holding holding) {
+        return layers.keeps(holding);
     }
 
-    /** Names the requests that placements are made for, if those are not all that run. At 0, the demand stays as it was. */
-    public void placeFor(IntSupplier requests) {
-        rebalancing.requests = requests;
+    public boolean isLarge() {
+        return registry.isLarge();
+    }
+
+    public NodeSpeeds speeds() {
+        return registry.speeds;
+    }
+
+    public Layout layout() {
+        return layers.layout();
+    }
+
+    /**
+     * The facts for a search.
+     *
+     * @param length of a usual request; 0 if replicas could not take the load
+     * @param replicas as in {@link Situation}
+     * @param interchangeable as in {@link Situation}
+     */
+    public Situation situation(int length, List<Way> replicas, Set<NodeId> interchangeable) {
+        NodeSpeeds speeds = registry.speeds;
+        boolean isLoad = length > 0 && rebalancing.followsDemand() && sequences() > 1;
+        return new Situation(
+                isLoad ? new Demand(sequences(), speeds.promptTokensEach(), length) : Demand.LONE,
+                layers.layout(),
+                replicas,
+                interchangeable.stream().filter(layers::mayLoad).collect(Collectors.toSet()),
+                speeds.snapshot(Set.copyOf(registry.ids())),
+                layers.isBusy()
+                        || rebalancing.isRecovering()
+                        || speeds.isDrifting()
+                        || isLoad && 2 * turn.answers() < sequences());
+    }
+
+    /**
+     * Why the plan leaves a node no time or memory for a tensor-parallel group; empty if it does. Spares come first, then replicas, and groups last.
+     */
+    public String occupation(NodeId node) {
+        if (!layers.isModelKnown()) {
+            return "";
+        }
+        if (layers.isLoadingSpare(node)) {
+            return "it loads spare layers first";
+        }
+        boolean answers = registry.runsReplica.test(node) || layers.isInReplica(node);
+        boolean isFull = routes.serving != null
+                && routes.serving.runsOn(node)
+                && rebalancing.followsDemand()
+                && sequences() >= LayoutPlanner.SATURATING * registry.size();
+        return sequences() > 1 && answers || isFull ? "it has requests of its own" : "";
+    }
+
+    /** Tells what a search has found for the nodes beside the primary. The search's {@link UpkeepInput.Planned} must follow. */
+    public void propose(long ticket, @Nullable Layout layout) {
+        rebalancing.propose(ticket, layout);
+    }
+
+    /** Tells which nodes have a replica's requests. They drop no layers for a new plan before those have gone elsewhere. */
+    public void spareReplicas(Predicate<NodeId> runsReplica) {
+        registry.runsReplica = runsReplica;
+    }
+
+    /** The nodes whose replicas are to close, so that they can drop their layers. A tick tells that they have. */
+    public Set<NodeId> evicting() {
+        return layers.evicting();
     }
 
     /**
      * Tells what is known of the swarm before its nodes come.
      *
-     * @param nodes how many it has, on or off
+     * @param hasLargeRoster as {@link ControlPlane#isLarge}
      * @param kinds as in {@link LikeSpeeds.Told}. One node of each kind gets layers, so that its speed becomes known
      */
-    public void expect(int nodes, Function<NodeId, String> kinds) {
-        registry.expected = nodes;
+    public void expect(boolean hasLargeRoster, Function<NodeId, String> kinds) {
+        registry.hasLargeRoster = hasLargeRoster;
         registry.kinds = kinds;
     }
 
@@ -283,7 +346,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         routes.clear();
         failures.forgetLast();
         if (layers.isModelKnown()) {
-            layers.inventory().clear();
+            layers.rest();
         }
         turn.add(new UpkeepEffect.Watch(Set.of()));
     }
@@ -311,6 +374,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
 
     private void went(NodeId node, String why) {
         layers.pauseSpares();
+        rebalancing.lost();
         registry.remove(node);
         if (layers.isModelKnown()) {
             layers.inventory().without(node);
@@ -410,6 +474,9 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
                 && (routes.job == null
                         || routes.job.cut.equals(layers.inventory().cut()))) {
             layers.makeSpares();
+        }
+        if (routes.job != null || routes.serving == null) {
+            layers.postponeEvictions();
         }
         if (routes.job == null && routes.serving instanceof Way way) {
             layers.tidyIfDue();

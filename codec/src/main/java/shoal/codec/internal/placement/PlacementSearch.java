@@ -1,12 +1,12 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Offloading;
 import java.nio.IntBuffer;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.pipeline.Offloading;
 
 /**
  * Finds which nodes compute which parts of a model, and in which order, by dynamic programming over (nodes used, last
@@ -29,6 +29,8 @@ public final class PlacementSearch {
 
     /** No speed is measured to one part in so many, and each further pass over hundreds of nodes takes long. */
     private static final int PRECISION_AMONG_MANY = 1000;
+
+    private static final int PRECISION_OF_EVEN = 100;
 
     private static final long NONE = Long.MAX_VALUE;
 
@@ -171,6 +173,26 @@ public final class PlacementSearch {
             return search(sequences);
         }
         return found;
+    }
+
+    /**
+     * A route whose busiest node is clearly less busy than this one's; null if there is none. It returns to its first node only if this one does.
+     *
+     * @param mostNanos that it may take from token to token
+     */
+    public @Nullable Route evener(Route than, long mostNanos) {
+        boolean returns = than.owners()[0] == than.owners()[parts - 1];
+        Route best = null;
+        for (long low = 0, high = than.slowest(); high - low > high / PRECISION_OF_EVEN + 1; ) {
+            long limit = low + (high - low) / 2;
+            if ((returns ? within(limit) : straight(limit)) instanceof Route found && found.total() <= mostNanos) {
+                best = found;
+                high = found.slowest();
+            } else {
+                low = limit + 1;
+            }
+        }
+        return best;
     }
 
     private @Nullable Route search(int sequences) {

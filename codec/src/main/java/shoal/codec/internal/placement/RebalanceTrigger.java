@@ -1,18 +1,16 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Way;
-import shoal.codec.pipeline.Upkeep;
-import shoal.codec.pipeline.UpkeepEffect;
-import shoal.codec.pipeline.UpkeepInput;
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.placement.LayerInventory.Holding;
+import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.pipeline.Way;
 
 /** Decides when a better placement is searched for, and whether the search's result is still of use. */
 final class RebalanceTrigger {
@@ -23,18 +21,21 @@ final class RebalanceTrigger {
     /** A plan for many unlike nodes takes long, so the pause after a search is at least this multiple of it. */
     private static final long PAUSE_TO_SEARCH = 50;
 
+    /** So long after a loss, the pipelines of a load stay as they are. Their answers are recovering, and the machine may only be restarting. */
+    private static final Duration RECOVERY = Duration.ofSeconds(90);
+
     private final ReconcileContext turn;
     private final NodeRegistry registry;
     private final PipelineRouteState routes;
     private final @Nullable Integer placedFor;
     private final ConcurrencyEstimator concurrency = new ConcurrencyEstimator();
-    /** Gives the samples of the demand. */
-    IntSupplier requests;
-
     /** The route for which a better one is being searched, and the search's ticket. */
     private @Nullable Way improving;
 
     private long improvingTicket;
+    /** What that search has found for the other nodes. */
+    private @Nullable Layout proposed;
+
     private boolean improvementDue;
 
     /** A better placement that was tried. It is not tried again until something changes. */
@@ -43,6 +44,7 @@ final class RebalanceTrigger {
     private long lookNanos = NEVER;
     private long settledNanos;
     private long sampleNanos;
+    private long recoveredNanos = Long.MIN_VALUE;
 
     /** @param placedFor as {@link Upkeep.Settings#placedFor} */
     RebalanceTrigger(
@@ -51,7 +53,6 @@ final class RebalanceTrigger {
         this.registry = registry;
         this.routes = routes;
         this.placedFor = placedFor;
-        requests = turn::answers;
     }
 
     int sequences() {
@@ -64,6 +65,14 @@ final class RebalanceTrigger {
 
     void searchSoon() {
         improvementDue = true;
+    }
+
+    void lost() {
+        recoveredNanos = turn.after(RECOVERY);
+    }
+
+    boolean isRecovering() {
+        return turn.nowNanos() < recoveredNanos;
     }
 
     void forgetRefused() {
@@ -81,7 +90,7 @@ final class RebalanceTrigger {
 
     private void sample() {
         sampleNanos = turn.after(LOOK_AGAIN);
-        concurrency.sample(requests.getAsInt());
+        concurrency.sample(turn.answers());
     }
 
     void tick() {
@@ -112,15 +121,35 @@ final class RebalanceTrigger {
         improving = null;
     }
 
-    /** Ends the search, and returns whether to move to what it has found. */
-    boolean accepts(UpkeepInput.Planned plan, Predicate<UpkeepInput.Planned> isPossible) {
-        boolean current = improving == routes.serving
+    void propose(long ticket, @Nullable Layout layout) {
+        proposed = isSearch(ticket) ? layout : proposed;
+    }
+
+    @Nullable Layout takeLayout() {
+        Layout layout = proposed;
+        proposed = null;
+        return layout;
+    }
+
+    /** Whether the route that the search began with still serves undisturbed. */
+    boolean isCurrent() {
+        return improving == routes.serving
                 && routes.job == null
                 && registry.leaving().isEmpty();
+    }
+
+    /** Whether it follows the requests, and not a number that the user has set. */
+    boolean followsDemand() {
+        return placedFor == null;
+    }
+
+    /** Ends the search, and returns whether to move to what it has found. */
+    boolean accepts(UpkeepInput.Planned plan, Predicate<UpkeepInput.Planned> isPossible) {
+        boolean current = isCurrent();
         improvementDue |= !current; // An answer may be waiting for what it was to find.
         improving = null;
         lookNanos = Math.max(lookNanos, turn.nowNanos() + PAUSE_TO_SEARCH * plan.searchNanos());
-        List<Holding> better = LayerInventory.stagesOf(plan.cut(), plan.nodes());
+        List<Holding> better = Holding.stagesOf(plan.cut(), plan.nodes());
         if (current && !better.isEmpty() && !better.equals(refused) && isPossible.test(plan)) {
             refused = better;
             return true;

@@ -1,12 +1,11 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Upkeep;
-import shoal.codec.pipeline.UpkeepEffect;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
+import shoal.codec.pipeline.UpkeepEffect;
 
 /**
  * What each part of {@link PlacementReconciler} needs while one input is handled: the time, the load, and a place

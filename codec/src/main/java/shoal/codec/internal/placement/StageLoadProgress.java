@@ -24,7 +24,7 @@ final class StageLoadProgress {
     private final Map<Long, Load> loads = new LinkedHashMap<>();
 
     private static final class Load {
-        final LayerInventory.Holding holding;
+        final Holding holding;
         final int shard;
         final long bytes;
         final long begunNanos;
@@ -32,7 +32,7 @@ final class StageLoadProgress {
         long opensUntilNanos;
         Command.@Nullable ShardProgress told;
 
-        Load(LayerInventory.Holding holding, int shard, long bytes, long begunNanos) {
+        Load(Holding holding, int shard, long bytes, long begunNanos) {
             this.holding = holding;
             this.shard = shard;
             this.bytes = bytes;
@@ -53,7 +53,7 @@ final class StageLoadProgress {
         }
     }
 
-    void begun(long ticket, LayerInventory.Holding holding, int shard, long bytes, long nowNanos) {
+    void begun(long ticket, Holding holding, int shard, long bytes, long nowNanos) {
         var load = new Load(holding, shard, bytes, nowNanos);
         load.opens(nowNanos);
         loads.put(ticket, load);

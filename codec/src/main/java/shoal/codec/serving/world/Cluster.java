@@ -94,6 +94,12 @@ public final class Cluster {
     /** Whether spares may compute, as sections and as replicas. */
     boolean sharesPrefill = true;
 
+    /** The share of its machine that a coordinator's own work takes while requests run. A machine of one core has that less for its stages. */
+    double coordinatorShare;
+
+    /** What a search for a plan takes: at worst, among many unlike nodes. */
+    long searchNanos = 4_000_000_000L;
+
     Set<Integer> endTokens = Set.of(HashModel.END);
     /** Whether coordinators have been told of the first machine's inexact helpers. */
     boolean mayBeHelped;
@@ -388,6 +394,10 @@ public final class Cluster {
                     host.coordinator().mayBeHelped = may;
                     host.coordinator().feed(new EngineInput.HelpersChanged());
                 }));
+    }
+
+    boolean mayReplicate(SimHost host) {
+        return sharesPrefill && !host.spec.older() && !host.spec.stranger();
     }
 
     boolean isHelped(SimHost host) {

@@ -97,11 +97,8 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
 
     /** Whether so many may coordinate that only the control plane does. */
     boolean isOffice() {
-        return hosts.stream()
-                .filter(Host::coordinates)
-                .skip(ControlPlane.SMALL_SWARM)
-                .findAny()
-                .isPresent();
+        return ControlPlane.leavesOut(
+                (int) hosts.stream().filter(Host::coordinates).count());
     }
 
     boolean audits() {

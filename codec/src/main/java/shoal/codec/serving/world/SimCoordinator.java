@@ -18,6 +18,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.draft.Proposal;
+import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.pipeline.LayerWork;
 import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Succession;
@@ -86,7 +88,11 @@ final class SimCoordinator extends SimSurroundings {
                 ? new Coordinator.WarmUp(List.of(1, 2, 3), Long.MAX_VALUE, Duration.ofSeconds(4))
                 : null;
         state = new Coordinator(new Coordinator.Settings(engine, new Upkeep.Settings(1, true, null), warmUp), this);
-        state.upkeep().reconciler().expect(scenario.isOffice() ? scenario.hosts().size() : 0, _ -> "");
+        state.upkeep().reconciler().expect(ControlPlane.isLarge(scenario.hosts().size()), _ -> "");
+        state.upkeep()
+                .reconciler()
+                .speeds()
+                .describe(LayerWork.of(SimPlanner.weighed(model.sizes, model.parts.ranges())));
         nodes = new SimPlacement(host, this);
         journals = new SimJournals(host, this);
         calls = new SimStageCalls(host, this);
@@ -308,10 +314,8 @@ final class SimCoordinator extends SimSurroundings {
                 ? LayerHolders.NONE
                 : new LayerHolders(
                         cluster.hosts.stream()
-                                .filter(node -> nodes.knows(node.id)
-                                        && model.hasNode(node)
-                                        && !node.spec.older()
-                                        && trusts(node.id))
+                                .filter(node ->
+                                        nodes.knows(node.id) && model.hasNode(node) && cluster.mayReplicate(node))
                                 .flatMap(node -> model.node(node).loaded.stream()
                                         .map(layers -> new LayerHolders.Holder(
                                                 node.contact,

@@ -42,6 +42,9 @@ final class SimKvDisk {
     private final long quotaBytes;
     private final Map<File, PrefixHeader> files = new LinkedHashMap<>();
 
+    /** Evicted files stay in it. */
+    private final Map<Hash256, List<File>> byFirstPage = new HashMap<>();
+
     /** Every third disk of real size has room for about its part of one conversation. */
     SimKvDisk(SimHost host, Sizes sizes) {
         this.host = host;
@@ -57,8 +60,15 @@ final class SimKvDisk {
     }
 
     private List<PrefixChain<File>> chains(PrefixMessage.Subject subject) {
-        var ofKind = new LinkedHashMap<>(files);
-        ofKind.values().removeIf(header -> !header.kind().order().equals(subject.order()));
+        var ofKind = new LinkedHashMap<File, PrefixHeader>();
+        for (Hash256 page : subject.pages().hashes()) {
+            for (File file : byFirstPage.getOrDefault(page, List.of())) {
+                if (files.get(file) instanceof PrefixHeader header
+                        && header.kind().order().equals(subject.order())) {
+                    ofKind.put(file, header);
+                }
+            }
+        }
         return PrefixChain.of(ofKind, subject.pages()).stream()
                 .sorted(Comparator.comparingInt(chain -> -chain.positions()))
                 .toList();
@@ -164,6 +174,9 @@ final class SimKvDisk {
             earlier.usedNanos = ++used;
             earlier.isMirror &= isMirror;
         }
+        byFirstPage
+                .computeIfAbsent(subject.pages().from(from).hashes().getFirst(), _ -> new ArrayList<>())
+                .add(file);
         files.put(
                 file,
                 new PrefixHeader(

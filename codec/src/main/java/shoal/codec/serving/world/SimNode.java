@@ -343,7 +343,7 @@ final class SimNode {
             LayerRange layers = stage.task.layers();
             long nanos = tokens == 0
                     ? 0
-                    : sizes.stepNanos(host.hardware(), layers.count(), tokens)
+                    : (long) (sizes.stepNanos(host.hardware(), layers.count(), tokens) / (1 - coordinating()))
                             + (cold.remove(layers) ? readNanos(layers) : 0);
             int micros = (int) Math.min(Integer.MAX_VALUE, nanos / 1000);
             stage.unfinished++;
@@ -366,6 +366,10 @@ final class SimNode {
                 }
             });
         });
+    }
+
+    private double coordinating() {
+        return cluster.coordinatorShare > 0 && host.leads() ? cluster.coordinatorShare : 0;
     }
 
     private void reportWork(Running stage) {

@@ -119,6 +119,12 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 expected.remove(node);
                 if (member != null && !leavesAlone(node)) {
                     known.put(node, member);
+                    coordinator
+                            .state
+                            .upkeep()
+                            .reconciler()
+                            .speeds()
+                            .probed(node.id, model.hardware(node).weights());
                     watched.computeIfAbsent(node, _ -> new SimHeartbeat(model, host, node, Liveness.Bounds.CLOSE, this))
                             .whileIdle(coordinator.state.idleBounds())
                             .watchClosely(close.contains(node.id));
@@ -215,7 +221,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
         switch (effect) {
             case UpkeepEffect.Discover() -> discover();
             case UpkeepEffect.Plan wish -> plan(planner -> planner.plan(wish));
-            case UpkeepEffect.Improve wish -> plan(planner -> planner.improve(wish));
+            case UpkeepEffect.Improve wish -> plan(planner -> planner.improve(wish, coordinator.state));
             case UpkeepEffect.Load load ->
                 transfer(
                         load.ticket(),

@@ -12,6 +12,7 @@ import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.internal.placement.PlacementPolicy;
 import shoal.codec.internal.placement.PlacementPolicy.Occasion;
+import shoal.codec.internal.placement.Situation;
 import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.Member;
@@ -20,12 +21,10 @@ import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
+import shoal.codec.serving.Coordinator;
 
 /** Answers a coordinator's wishes for a plan with the real {@link PlacementPolicy} and the real account of memory, for nodes on one network. */
 final class SimPlanner {
-    /** What a search for many unlike nodes takes at worst. */
-    private static final long SEARCH_NANOS = 4_000_000_000L;
-
     private final SimHost coordinator;
     private final Sizes sizes;
     private final ModelParts parts;
@@ -53,22 +52,36 @@ final class SimPlanner {
         return new UpkeepInput.NotPlanned(wish.ticket(), refusal, true);
     }
 
-    UpkeepInput improve(UpkeepEffect.Improve wish) {
+    UpkeepInput improve(UpkeepEffect.Improve wish, Coordinator state) {
         if (!nodes.stream().map(Member::id).toList().containsAll(wish.way().nodes())) {
             return new UpkeepInput.NotPlanned(wish.ticket(), "a node of the pipeline has not answered", false);
         }
-        PlacementPolicy policy = policy(wish.way().cut(), wish.sequences(), null);
         try {
-            return planned(wish.ticket(), policy, policy.improve(wish.way()).better());
+            PlacementPolicy.Move move =
+                    policy(wish.way().cut(), wish.sequences(), null).improve(wish.way(), situation(state));
+            state.upkeep().reconciler().propose(wish.ticket(), move.layout());
+            return move.planned(wish.ticket(), searchNanos());
         } catch (PlacementPlanner.NoPlacementException crowdedOut) {
             return new UpkeepInput.NotPlanned(wish.ticket(), String.valueOf(crowdedOut.getMessage()), true);
         }
     }
 
+    private Situation situation(Coordinator state) {
+        return state.situation(nodes.stream()
+                .map(Member::id)
+                .filter(node -> coordinator.cluster.mayReplicate(coordinator.cluster.host(node)))
+                .collect(Collectors.toSet()));
+    }
+
+    private long searchNanos() {
+        return sizes.isReal() ? coordinator.cluster.searchNanos : 0;
+    }
+
     /** The simulated models are dense, and the machines are plugged in. */
     private PlacementPolicy policy(List<LayerRange> cut, int sequences, @Nullable NodeId without) {
         return new PlacementPolicy(
-                new PlacementPolicy.Model(weighed(cut), weighed(parts.ranges()), true, false, ExpertRegistry.NONE),
+                new PlacementPolicy.Model(
+                        weighed(sizes, cut), weighed(sizes, parts.ranges()), true, false, ExpertRegistry.NONE),
                 new PlacementPolicy.Settings("auto", sizes.context() != MemoryAccount.USUAL_CONTEXT, neededContext, 0),
                 nodes.stream()
                         .filter(node -> !node.id().equals(without))
@@ -97,9 +110,12 @@ final class SimPlanner {
         return sizes.stage(layers).weightsBytes();
     }
 
-    private List<LayerWeights.Part> weighed(List<LayerRange> ranges) {
+    static List<LayerWeights.Part> weighed(Sizes sizes, List<LayerRange> ranges) {
         return ranges.stream()
-                .map(range -> new LayerWeights.Part(range, bytes(range), bytes(range)))
+                .map(range -> new LayerWeights.Part(
+                        range,
+                        sizes.stage(range).weightsBytes(),
+                        sizes.stage(range).weightsBytes()))
                 .toList();
     }
 
@@ -132,13 +148,8 @@ final class SimPlanner {
                 parts.privacyOf(ranges));
     }
 
-    /** @param fit null if the layers stay */
-    private UpkeepInput planned(long ticket, PlacementPolicy policy, Fitting.@Nullable Fit fit) {
-        long searchNanos = sizes.isReal() ? SEARCH_NANOS : 0;
-        if (fit == null) {
-            return new UpkeepInput.Planned(ticket, List.of(), List.of(), searchNanos, 0);
-        }
+    private UpkeepInput planned(long ticket, PlacementPolicy policy, Fitting.Fit fit) {
         PlacementPolicy.Stages stages = policy.stages(fit);
-        return new UpkeepInput.Planned(ticket, stages.cut(), stages.computing(), searchNanos, fit.context());
+        return new UpkeepInput.Planned(ticket, stages.cut(), stages.computing(), searchNanos(), fit.context());
     }
 }

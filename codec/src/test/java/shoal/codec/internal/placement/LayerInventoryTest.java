@@ -1,9 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.Privacy;
-import shoal.codec.pipeline.CutCosts;
-import shoal.codec.pipeline.ModelParts;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -17,6 +13,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.LayerRange;
+import shoal.codec.pipeline.CutCosts;
+import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.ModelParts;
+import shoal.codec.pipeline.Privacy;
 
 /** Two shards of two layers, each layer of 10 bytes. Nodes 1 and 2 compute them. Node 9 gives other bits than the rest. */
 final class LayerInventoryTest {
@@ -39,8 +39,8 @@ final class LayerInventoryTest {
         inventory.add(holding(2, BACK));
     }
 
-    private static LayerInventory.Holding holding(int node, LayerRange layers) {
-        return new LayerInventory.Holding(id(node), layers);
+    private static Holding holding(int node, LayerRange layers) {
+        return new Holding(id(node), layers);
     }
 
     private static Member member(int node, long memoryBytes, LayerRange... onDisk) {
@@ -96,7 +96,7 @@ final class LayerInventoryTest {
     @Test
     void aLoadThatFailedIsTriedAgainOnlyOnceItIsForgiven() {
         List<Member> small = List.of(member(3, 10));
-        List<LayerInventory.Holding> reserve = inventory.nextSpares(small, Integer.MAX_VALUE);
+        List<Holding> reserve = inventory.nextSpares(small, Integer.MAX_VALUE);
         inventory.made(reserve.getFirst(), false);
         assertEquals(List.of(), inventory.nextSpares(small, Integer.MAX_VALUE));
         inventory.forgiveFailures();

@@ -1,6 +1,5 @@
 package shoal.codec.internal.placement;
 
-import shoal.codec.pipeline.LinkTimes;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -10,6 +9,7 @@ import java.util.Arrays;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.pipeline.LinkTimes;
 
 class LocalityGroupsTest {
     /** Node 0 is with the coordinator, nodes 1 and 2 share a home, and node 3 has its own. */

@@ -15,7 +15,7 @@ class PlacementFailuresTest {
 
     private void refuse(int node) {
         var job = new PipelineSetupJob(false);
-        job.tooLarge = new LayerInventory.Holding(id(node), new LayerRange(0, 1));
+        job.tooLarge = new Holding(id(node), new LayerRange(0, 1));
         failures.add(job, "full", false);
     }
 

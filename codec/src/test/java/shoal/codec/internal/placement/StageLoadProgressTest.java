@@ -23,12 +23,7 @@ final class StageLoadProgressTest {
 
     StageLoadProgressTest() {
         for (int node = 1; node <= 2; node++) {
-            loads.begun(
-                    node,
-                    new LayerInventory.Holding(id(node), new LayerRange(node, node)),
-                    node,
-                    node * 100 * MEGABYTE,
-                    0);
+            loads.begun(node, new Holding(id(node), new LayerRange(node, node)), node, node * 100 * MEGABYTE, 0);
         }
     }
 

@@ -55,7 +55,7 @@ class ParallelPrefillSimTest {
                 .limit(count)
                 .toList();
         SimClients clients = swarm(machines);
-        if (count > ControlPlane.SMALL_SWARM) {
+        if (ControlPlane.isLarge(count)) {
             await(clients.ask(text(3, TOKENS), 3)); // The further spares load during the first long prompt.
         }
         await(clients.ask(text(1, 5_000), 3));

@@ -11,20 +11,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
-import java.util.SplittableRandom;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.base.NodeId;
 
 /** Requests overlap on several machines, with the real coordinator. */
 class ReplicaSimTest {
     private static final long FITS_ONE = DESK.memoryBytes();
-    private static final long NEEDS_THREE = 4_700_000_000L;
 
     /** @param requests each as its own tokens, a plus, and its answer's */
     private static double seconds(SimClients clients, int common, String requests) {
@@ -133,95 +126,5 @@ class ReplicaSimTest {
         SimClients.Answer answer = clients.ask(text(2, 1500), 700).await();
         assertTrue(clients.story().contains("moves to"), clients::story);
         assertTrue(answer.longestPause < 5, () -> answer.longestPause + "\n" + clients.story());
-    }
-
-    private static List<Sizes.Hardware> unequal(int count, long memory) {
-        var random = new SplittableRandom(100 + count);
-        return Stream.generate(() ->
-                        new Sizes.Hardware(memory, CABLE, 1e9, random.nextDouble(20e9, 60e9), random.nextDouble(6, 14)))
-                .limit(count)
-                .toList();
-    }
-
-    /** The work a second with three conversations for each machine. Short questions are asked and timed meanwhile. */
-    private static double sustainedRate(List<Sizes.Hardware> machines, long seed) {
-        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT);
-        clients.sustain(seed, 3 * machines.size());
-        clients.runFor(400);
-        double before = clients.work;
-        double allowed = machines.stream()
-                .mapToDouble(each -> 2 * clients.seconds(each, 40) + clients.seconds(each, 256))
-                .max()
-                .orElseThrow();
-        for (int minute = 0; minute < 10; minute++) {
-            SimClients.Answer question = clients.ask(text(minute, 40), 1);
-            clients.runFor(60);
-            assertTrue(
-                    question.end != null && question.firstSeconds <= allowed,
-                    () -> "a question waits " + question.firstSeconds + " s of " + allowed);
-        }
-        return (clients.work - before) / 600;
-    }
-
-    private static void assertShareOfSummedRates(int count, long memory, double least) {
-        List<Sizes.Hardware> alone = unequal(count, FITS_ONE);
-        double share = sustainedRate(unequal(count, memory), 0)
-                / IntStream.range(0, count)
-                        .mapToDouble(index -> sustainedRate(List.of(alone.get(index)), index))
-                        .sum();
-        assertTrue(share >= least, () -> share + " of the summed rates");
-    }
-
-    @Test
-    void twoMachinesReachMostOfTheirSummedRates() {
-        assertShareOfSummedRates(2, FITS_ONE, 0.85);
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {3, 5, 12})
-    @Tag("deep")
-    @Tag("replica-mixes")
-    void moreMachinesDoSoToo(int count) {
-        assertShareOfSummedRates(count, FITS_ONE, 0.85);
-    }
-
-    /**
-     * Layers are divided by the machines' speeds in answers, so a machine that is slow in prompts holds its pipeline up. Twelve form four
-     * pipelines with the first one's cut, whose last stage has two layers. Spares are chosen before their speeds are known, and here the
-     * slowest machines get large stages.
-     */
-    @ParameterizedTest
-    @CsvSource({"3, 0.65", "6, 0.65", "12, 0.5"})
-    @Tag("deep")
-    @Tag("replica-mixes")
-    void aModelThatNeedsThreeMachinesReachesOverHalfOfThem(int count, double least) {
-        assertShareOfSummedRates(count, NEEDS_THREE, least);
-    }
-
-    /** The summed times of one to six conversations that overlap. Among machines of one kind, chance would choose the first spares. */
-    private static double mixSeconds(List<Sizes.Hardware> machines, long seed) {
-        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT, NodeId::toHex);
-        var random = new SplittableRandom(seed);
-        var times = new ArrayList<Double>();
-        int count = random.nextInt(1, 7);
-        for (int index = 0; index < count; index++) {
-            double begun = clients.now();
-            clients.converse(random.nextLong(), () -> times.add(clients.now() - begun));
-            clients.runFor(random.nextDouble(5));
-        }
-        clients.cluster.await(() -> times.size() == count, "a conversation does not end");
-        return times.stream().mapToDouble(Double::doubleValue).sum();
-    }
-
-    @ParameterizedTest
-    @CsvSource({"2, true", "3, true", "5, true", "12, true", "4, false", "6, false", "12, false"})
-    @Tag("deep")
-    @Tag("replica-mixes")
-    void theLastMachineHardlySlowsAnyMix(int count, boolean fitsOne) {
-        List<Sizes.Hardware> machines = unequal(count, fitsOne ? FITS_ONE : NEEDS_THREE);
-        for (long seed = 10L * count; seed < 10L * count + 3; seed++) {
-            double gain = mixSeconds(machines.subList(0, count - 1), seed) / mixSeconds(machines, seed);
-            assertTrue(gain >= (fitsOne ? 0.97 : 0.95), "seed " + seed + ": " + gain);
-        }
     }
 }

@@ -10,10 +10,10 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import shoal.codec.base.NodeId;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
@@ -32,7 +32,6 @@ final class SimClients {
 
     /** The longest that any answer has waited between two tokens. */
     double longestPause;
-
 
     private boolean isOver;
 
@@ -53,8 +52,13 @@ final class SimClients {
 
     /** @param context that placements are made for */
     SimClients(List<Sizes.Hardware> machines, int context) {
+        this(machines, context, 1);
+    }
+
+    /** @param seed of the machines' keys and the network's delays */
+    SimClients(List<Sizes.Hardware> machines, int context, long seed) {
         cluster = new Cluster(
-                1,
+                seed,
                 _ -> new Scenario(
                         IntStream.range(0, machines.size())
                                 .mapToObj(number -> new Scenario.Host(
@@ -72,9 +76,10 @@ final class SimClients {
                         new Sizes(LAYERS, 170_000_000, 1024, 4096, context, 30_000, machines)));
         cluster.isPrepared = true;
         cluster.sequences = 64;
+        cluster.searchNanos = 400_000_000;
         cluster.endTokens = Set.of();
         cluster.hosts.forEach(host -> host.start(host.number == 0));
-        
+
         cluster.simulation.runFor(Duration.ofSeconds(30));
     }
 
@@ -106,6 +111,15 @@ final class SimClients {
         return String.join("\n", cluster.outcome(null).story());
     }
 
+    /** The lines of the story that have this pattern. */
+    String story(String pattern) {
+        return story().lines().filter(Pattern.compile(pattern).asPredicate()).collect(Collectors.joining("\n"));
+    }
+
+    long told(String words) {
+        return story(Pattern.quote(words)).lines().count();
+    }
+
     double seconds(Sizes.Hardware machine, int tokens) {
         return cluster.sizes.stepNanos(machine, LAYERS, tokens) / 1e9;
     }
@@ -130,7 +144,8 @@ final class SimClients {
                             } else {
                                 answer.longestPause = Math.max(answer.longestPause, now() - begun - answer.seconds);
                             }
-                            longestPause = Math.max(longestPause, answer.tokens.isEmpty() ? 0 : now() - begun - answer.seconds);
+                            longestPause = Math.max(
+                                    longestPause, answer.tokens.isEmpty() ? 0 : now() - begun - answer.seconds);
                             answer.seconds = now() - begun;
                             answer.tokens.add(token.token().id());
                         }

@@ -125,7 +125,7 @@ final class ForecastVerticle extends VerticleBase {
     private PlacementService placer(CoordinatorConfig wish, ServedModel model, List<Result.Capabilities> nodes) {
         KvCacheTypeSelector cache = members.cacheChoice(wish.profile().compute().cache(), nodes);
         cache.review(model);
-        return new PlacementService(vertx, peers, bus, commands, wish.profile(), cache, () -> 0);
+        return new PlacementService(vertx, peers, bus, commands, wish.profile(), cache, () -> null);
     }
 
     private Future<Map<NodeId, List<LayerRange>>> place(

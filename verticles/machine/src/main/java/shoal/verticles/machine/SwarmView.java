@@ -8,7 +8,6 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.codec.models.Supply;
@@ -114,7 +113,7 @@ public final class SwarmView {
     Future<Reply.Members> members() {
         // Each open page asks this every few seconds. In a large swarm, the survey that they share also finds who is
         // on.
-        boolean isSmall = book.roster().members().size() <= ControlPlane.SMALL_SWARM;
+        boolean isSmall = !book.roster().isLarge();
         return copies(false)
                 .compose(copies -> clusterState(isSmall)
                         .compose(this::members)

@@ -21,7 +21,7 @@ public final class GossipTargets {
      */
     public static Set<NodeId> dhtClients(LocalSwarmRecords book, Set<NodeId> connected) {
         List<Member> members = book.roster().members();
-        if (members.size() <= ControlPlane.SMALL_SWARM || book.hasOlderNodes()) {
+        if (!book.roster().isLarge() || book.hasOlderNodes()) {
             return Set.of();
         }
         ControlPlane plane = controlPlane(book, connected);
@@ -62,7 +62,7 @@ public final class GossipTargets {
             NodeId first = controlPlane(book, ids(all)).controllers().stream()
                     .findFirst()
                     .orElse(book.machine());
-            return roster.members().size() <= ControlPlane.SMALL_SWARM || first.equals(book.machine())
+            return !roster.isLarge() || first.equals(book.machine())
                     ? all
                     : all.stream()
                             .filter(peer -> peer.id().equals(first)

@@ -217,7 +217,7 @@ public final class MembershipVerticle extends VerticleBase {
         Stream<NodeId> others;
         if (book.isAdministrator() && book.administration().hasActs()) {
             others = roster.members().stream().map(Member::id);
-        } else if (roster.members().size() > ControlPlane.SMALL_SWARM) {
+        } else if (roster.isLarge()) {
             others = ControlPlane.of(roster, _ -> false).controllers().stream();
         } else {
             others = roster.successors()

@@ -3,6 +3,7 @@ package shoal.verticles.order;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
@@ -10,6 +11,7 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.member.ControlPlane;
 import tools.jackson.databind.JsonNode;
 
 /** What a machine answers to an {@link Order}. Commands print these with {@code --json}, and HTTP routes pass some on. */
@@ -74,7 +76,12 @@ public sealed interface Reply {
     record Copy(String machine, int percent, boolean off) {}
 
     /** @param machine the name of the one that answers */
-    record Roster(String swarm, @JsonProperty("private") boolean isPrivate, String machine, List<Member> members) {}
+    record Roster(String swarm, @JsonProperty("private") boolean isPrivate, String machine, List<Member> members) {
+        @JsonIgnore
+        public boolean isLarge() {
+            return ControlPlane.isLarge(members.size());
+        }
+    }
 
     /**
      * @param version empty if it is not known

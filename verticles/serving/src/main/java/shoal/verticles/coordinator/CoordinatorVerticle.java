@@ -184,7 +184,8 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.watch(),
                 driver::model,
                 driver::ready,
-                this::groups);
+                this::groups,
+                upkeep::speeds);
         new StatusReporter(
                         profile,
                         driver,

@@ -17,7 +17,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.residency.SwarmPicture;
@@ -102,10 +101,8 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     /** A lookup waits long for a machine that has just died, so those of the last one are asked at once. */
     void look() {
         bus.clusterState(false)
-                .onComplete(swarm -> look(
-                        swarm.succeeded() && swarm.result().machines().size() > ControlPlane.SMALL_SWARM
-                                ? swarm.result()
-                                : null));
+                .onComplete(swarm ->
+                        look(swarm.succeeded() && swarm.result().inventory().isLarge() ? swarm.result() : null));
     }
 
     /** @param large the cluster state of a large swarm, whose members are all listed as coordinators although few run one */

@@ -22,6 +22,11 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
+import shoal.codec.internal.pipeline.LayerWork;
+import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.internal.placement.PlacementPolicy;
+import shoal.codec.internal.placement.PlacementReconciler;
+import shoal.codec.internal.placement.Situation;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.MixturePlanner;
@@ -37,7 +42,6 @@ import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -56,6 +60,7 @@ import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.coordinator.placement.ExpertAssignments;
 import shoal.verticles.coordinator.placement.PlacementService;
+import shoal.verticles.coordinator.placement.PrefillNodeFinder;
 import shoal.verticles.coordinator.placement.ShardLoadClient;
 import shoal.verticles.coordinator.prefixes.QuicKvTransport;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
@@ -73,6 +78,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     private final Vertx vertx;
     private final PeerNetwork endpoint;
     private final CommandBus bus;
+    private final Profile profile;
     private final NodeCommandClient commands;
     private final CoordinatorDriver driver;
     private final HeartbeatMonitor watch;
@@ -85,7 +91,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     private final TensorParallelController groups;
     private final KvCacheTypeUpdater cache;
     private boolean fitsAlone;
-    private int expectedNodes;
+    private boolean hasLargeRoster;
 
     PlacementDriver(
             PeerNetwork endpoint,
@@ -99,17 +105,11 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         this.vertx = endpoint.vertx();
         this.endpoint = endpoint;
         this.bus = bus;
+        this.profile = profile;
         this.commands = commands;
         this.driver = driver;
         this.cache = cache;
-        placing = new PlacementService(
-                vertx,
-                endpoint,
-                bus,
-                commands,
-                profile,
-                cache.choice,
-                () -> driver.state() == null ? 0 : state().neededContext());
+        placing = new PlacementService(vertx, endpoint, bus, commands, profile, cache.choice, driver::state);
         expertAssignments = new ExpertAssignments(commands, profile);
         watch = new HeartbeatMonitor(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
         members = new NodeDiscovery(vertx, bus, commands, profile, watch, this);
@@ -129,7 +129,8 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                         members,
                         expertAssignments,
                         orders.links(),
-                        () -> driver.state() instanceof Coordinator state && state.requestCount() > 0),
+                        () -> driver.state() instanceof Coordinator state && state.requestCount() > 0,
+                        node -> driver.state() == null ? "" : reconciler().occupation(node)),
                 this::layout);
         audits.oversee(groups);
     }
@@ -155,9 +156,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
             }
         });
         Future<?> counted = bus.clusterState(false)
-                .onSuccess(swarm -> expectedNodes = (int) swarm.inventory().members().stream()
-                        .filter(member -> member.right().includes(Right.COMPUTE))
-                        .count());
+                .onSuccess(swarm -> hasLargeRoster = swarm.inventory().isLarge());
         return Future.join(audits.start(), counted).otherwiseEmpty().andThen(_ -> members.start());
     }
 
@@ -173,8 +172,10 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     /** The coordinator has begun, and has heard of no node yet. */
     void found(ServedModel known) {
         members.require(known.needs());
-        state().upkeep().reconciler().expect(
-                        expectedNodes,
+        reconciler().speeds().describe(LayerWork.of(known.finestParts()));
+        reconciler()
+                .expect(
+                        hasLargeRoster,
                         id -> members.get(id) instanceof Result.Capabilities node ? PlacementService.kindOf(node) : "");
         cache.review();
         feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
@@ -243,11 +244,24 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         int count = sequences == null ? state().upkeep().sequences() : sequences;
         return members.refresh()
                 .compose(_ -> placing.plan(known, members.working(), count, false, true))
-                .compose(planned -> report(planned, count));
+                .compose(planned -> report(planned, count))
+                .compose(report -> sequences == null ? withLoad(known, report) : Future.succeededFuture(report))
+                .map(StatusMessage.PlanReply::new);
+    }
+
+    /** Adds the pipelines that the present load has, if there is one. */
+    private Future<Map<String, Object>> withLoad(ServedModel known, Map<String, Object> report) {
+        if (!(state().upkeep().ready() instanceof Way now)) {
+            return Future.succeededFuture(report);
+        }
+        return placing.forecast(known, members.working(), now, situation()).map(forecast -> {
+            forecast.ifPresent(load -> report.put("load", load.report(NodeId::toHex)));
+            return report;
+        });
     }
 
     /** Groups are told for the running pipeline, unless the plan is for another demand. */
-    private Future<StatusMessage.PlanReply> report(PlacementService.Planned planned, int sequences) {
+    private Future<Map<String, Object>> report(PlacementService.Planned planned, int sequences) {
         TensorParallelPlanning.Layout running = layout();
         TensorParallelPlanning.Layout layout = running != null && running.sequences() == sequences
                 ? running
@@ -272,13 +286,13 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                         .map(node -> node.node().toHex())
                         .toList());
         if (planned.mixture() != null && planned.mixture().chosen().kind() != MixturePlanner.Kind.LAYERS) {
-            return Future.succeededFuture(new StatusMessage.PlanReply(report));
+            return Future.succeededFuture(report);
         }
         return groups.report(layout, planned.question()).map(choices -> {
             if (!choices.isEmpty()) {
                 report.put("choices", choices);
             }
-            return new StatusMessage.PlanReply(report);
+            return report;
         });
     }
 
@@ -306,6 +320,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         Result.Capabilities known = members.get(node);
         if (known != null && !watch.isLost(node)) {
             cache.heard(known);
+            noteProbes();
             feed(new UpkeepInput.Came(member(known)));
             groups.review();
             if (watch.availability(node) != Availability.WORKING) {
@@ -497,22 +512,46 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         List<Result.Capabilities> nodes = members.working().stream()
                 .filter(node -> wish.way().runsOn(node.node()) || !cache.choice.mustWait(node))
                 .toList();
-        return placing.improve(known(), nodes, wish.way(), wish.sequences())
-                .compose(found -> shareExperts(
-                                found.better() == null
-                                        ? wish.way().nodes()
-                                        : found.better().computing(),
-                                found.shares())
-                        .map(found))
-                .map(found -> {
-                    PlacementService.Planned better = found.better();
-                    return new UpkeepInput.Planned(
-                            wish.ticket(),
-                            better == null ? List.of() : better.model().shardRanges(),
-                            better == null ? List.of() : better.computing(),
-                            found.searchNanos(),
-                            better == null ? 0 : better.context());
+        return placing.improve(known(), nodes, wish.way(), wish.sequences(), situation())
+                .compose(found -> {
+                    PlacementPolicy.Move move = found.move();
+                    return shareExperts(
+                                    Objects.requireNonNullElse(move.better(), wish.way())
+                                            .nodes(),
+                                    move.shares())
+                            .map(_ -> {
+                                reconciler().propose(wish.ticket(), move.layout());
+                                return move.planned(wish.ticket(), found.searchNanos());
+                            });
                 });
+    }
+
+    /** Nodes that their probes cannot tell apart get one figure, so that noise changes no spare. */
+    private void noteProbes() {
+        if (driver.model() instanceof ServedModel model && speeds() instanceof NodeSpeeds table) {
+            PlacementService.speeds(model, members.working())
+                    .forEach((node, speed) -> table.probed(node, speed.bytesPerSecond()));
+        }
+    }
+
+    private Situation situation() {
+        noteProbes();
+        Collection<Result.Capabilities> nodes = members.working();
+        return state().situation(nodes.stream()
+                .filter(node -> PrefillNodeFinder.mayCompute(node, profile)
+                        && !node.standsBack()
+                        && !cache.choice.mustWait(node))
+                .map(Result.Capabilities::node)
+                .collect(Collectors.toSet()));
+    }
+
+    private PlacementReconciler reconciler() {
+        return state().upkeep().reconciler();
+    }
+
+    /** Null until the model is known. */
+    @Nullable NodeSpeeds speeds() {
+        return driver.state() == null ? null : reconciler().speeds();
     }
 
     private Future<?> shareExperts(List<NodeId> computing, Map<NodeId, ExpertShare> shares) {

@@ -144,7 +144,7 @@ final class DiskReportCollector {
     }
 
     boolean isLarge() {
-        return book.roster().members().size() > ControlPlane.SMALL_SWARM;
+        return book.roster().isLarge();
     }
 
     /** The models' listeners are also told of each new member, which changes no disk. */

@@ -14,7 +14,6 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
@@ -66,7 +65,7 @@ public final class ClusterStateView {
 
     /** By the cluster state that was read last. */
     boolean isLarge() {
-        return inventory.members().size() > ControlPlane.SMALL_SWARM;
+        return inventory.isLarge();
     }
 
     /** A request that another machine has handed on sees this machine's coordinators alone. */

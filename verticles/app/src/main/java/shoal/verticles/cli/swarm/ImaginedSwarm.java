@@ -279,7 +279,7 @@ final class ImaginedSwarm {
                         ? null
                         : new MixturePlanner(cut.question(), new MixturePlanner.Mixture(experts, parts), paging)
                                 .choose("auto", null));
-        Fitting.Fit fit = length == 0 ? fitting.roomy(fitting.place()) : fitting.place();
+        Fitting.Fit fit = Fitting.evened(length == 0 ? fitting.roomy(fitting.place()) : fitting.place());
         if (fit.context() < length) {
             throw new PlacementPlanner.NoPlacementException(String.format(
                     Locale.ROOT,
@@ -290,7 +290,7 @@ final class ImaginedSwarm {
         int wanted = question.cuts().positions();
         question = fit.cut().question();
         MixturePlanner.Choice mixture = fit.mixture();
-        PlacementPlan plan = PlacementPlanner.explain(question);
+        PlacementPlan plan = Fitting.explained(fit);
         Function<NodeId, String> called = node -> names.getOrDefault(node, node.toHex());
         Map<String, Object> report = PlanReport.of(model.fileName(), ranges, question, plan, called);
         if (mixture != null) {

@@ -5,7 +5,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
@@ -52,8 +51,7 @@ final class MembersText {
             String role = member.role();
             String presence = member.online() == null ? "unknown" : member.online() ? "online" : "offline";
             // In a large swarm, a machine that is off may never have told this one what it holds.
-            boolean isCopyKnown =
-                    roster.members().size() <= ControlPlane.SMALL_SWARM || !Boolean.FALSE.equals(member.online());
+            boolean isCopyKnown = !roster.isLarge() || !Boolean.FALSE.equals(member.online());
             rows.add(List.of(
                     member.name(),
                     member.id().substring(0, 8),

@@ -2,6 +2,8 @@ package shoal.verticles.cli.swarm;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -34,7 +36,40 @@ final class PlanText {
     }
 
     static String of(Environment environment, JsonNode plan) {
-        return new PlanText(environment, plan).text();
+        return plan.has("load") ? underLoad(environment, plan) : new PlanText(environment, plan).text();
+    }
+
+    /** While many requests run, all pipelines together tell more than the best single one. */
+    private static String underLoad(Environment environment, JsonNode plan) {
+        JsonNode load = plan.path("load");
+        var rows = new ArrayList<List<String>>();
+        var placed = new HashSet<String>();
+        int number = 0;
+        for (JsonNode pipeline : load.path("pipelines")) {
+            var layers = new LinkedHashMap<String, ArrayNode>();
+            for (JsonNode stage : pipeline) {
+                layers.computeIfAbsent(
+                                stage.path("node").asString(),
+                                _ -> JsonMapper.shared().createArrayNode())
+                        .add(stage.path("layers"));
+            }
+            String where = load.path("pipelines").size() == 1 ? "" : " in pipeline " + ++number;
+            layers.forEach((id, ranges) -> rows.add(
+                    List.of("  " + PlanCommand.name(id), "computes layers " + StatusText.layers(ranges) + where)));
+            placed.addAll(layers.keySet());
+        }
+        plan.path("nodes")
+                .valueStream()
+                .map(node -> node.path("node").asString())
+                .filter(id -> !placed.contains(id))
+                .forEach(id -> rows.add(List.of("  " + PlanCommand.name(id), "would not make it faster")));
+        String summary = "With its present load of " + load.path("requests").asInt() + " requests, it runs best in "
+                + (number == 0 ? "one pipeline" : number + " pipelines") + ", at about "
+                + rate(load.path("tokens_per_second").asDouble()) + " tokens a second for all answers together.";
+        TerminalSize terminal = TerminalSize.now(environment);
+        return terminal.wrap(ErrorLine.printable(plan.path("model").asString() + " has "
+                        + plan.path("layers").asInt() + " layers."))
+                + "\n" + terminal.wrap(summary) + "\n\n" + Columns.of(rows) + "\n\n--sequences 1 plans for one answer.";
     }
 
     /** Puts the machines' names in the place of their ids, wherever a plan has them. */

@@ -14,7 +14,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.internal.models.MirrorCandidates;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
@@ -57,7 +56,7 @@ final class StatusText {
     }
 
     static String of(Reply.Status status, boolean details, TerminalSize size) {
-        boolean sumsUp = !details && status.roster().members().size() > ControlPlane.SMALL_SWARM;
+        boolean sumsUp = !details && status.roster().isLarge();
         var parts = new ArrayList<String>();
         parts.add(ErrorLine.printable("\"" + status.roster().swarm() + "\""
                         + (status.roster().isPrivate() ? ", private" : "")

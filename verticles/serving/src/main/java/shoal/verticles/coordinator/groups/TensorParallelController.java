@@ -28,7 +28,6 @@ import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.group.Serves;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
@@ -223,7 +222,7 @@ public final class TensorParallelController {
     /** Of many nodes, those that have reported and are in no group are asked only now and then. */
     private Collection<NodeId> concerned(List<Assignment> groups) {
         Set<NodeId> all = members.ids();
-        if (all.size() <= ControlPlane.SMALL_SWARM || System.nanoTime() - askedAllNanos >= ASK_ALL.toNanos()) {
+        if (!choice.isLarge() || System.nanoTime() - askedAllNanos >= ASK_ALL.toNanos()) {
             askedAllNanos = System.nanoTime();
             return all;
         }

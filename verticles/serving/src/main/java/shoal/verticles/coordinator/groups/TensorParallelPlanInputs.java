@@ -50,12 +50,14 @@ record TensorParallelPlanInputs(
      * @param paces as {@link shoal.codec.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
      * @param older nodes that would compute every step together, whatever they are told
+     * @param promptSpeedup as {@link shoal.codec.internal.pipeline.NodeSpeeds#promptSpeedup}
      */
     record Lessons(
             Map<NodeId, String> busy,
             Map<NodeId, Double> paces,
             Map<LayerRange, Integer> exchanges,
-            Set<NodeId> older) {}
+            Set<NodeId> older,
+            double promptSpeedup) {}
 
     /**
      * What is known of the network.

@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.Contact;
@@ -26,7 +27,7 @@ import shoal.codec.group.GroupPlan;
 import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.PlacementPlanner;
@@ -47,8 +48,12 @@ public final class TensorParallelPlanning {
     private final PlacementService placing;
     private final LinkProber surveys;
     private final BooleanSupplier answering;
+    private final Function<NodeId, String> occupation;
     private final GroupExperience experience = new GroupExperience();
     private final Set<NodeId> older = new HashSet<>();
+
+    /** As measured before the running groups were formed, since their times are not their leaders' own. */
+    private double promptSpeedup = NodeSpeeds.ASSUMED_PROMPT_SPEEDUP;
 
     /**
      * A pipeline to choose groups for.
@@ -65,7 +70,10 @@ public final class TensorParallelPlanning {
         }
     }
 
-    /** @param answering whether the model has requests; no link's rate is measured then */
+    /**
+     * @param answering whether the model has requests; no link's rate is measured then
+     * @param occupation as {@link shoal.codec.internal.placement.PlacementReconciler#occupation}
+     */
     public TensorParallelPlanning(
             PeerNetwork endpoint,
             PlacementService placing,
@@ -73,7 +81,9 @@ public final class TensorParallelPlanning {
             NodeDiscovery members,
             ExpertAssignments experts,
             LinkBandwidthCache links,
-            BooleanSupplier answering) {
+            BooleanSupplier answering,
+            Function<NodeId, String> occupation) {
+        this.occupation = occupation;
         this.answering = answering;
         this.endpoint = endpoint;
         this.profile = profile;
@@ -91,6 +101,14 @@ public final class TensorParallelPlanning {
         } else {
             older.add(node);
         }
+    }
+
+    private boolean isForced() {
+        return profile.coordinator().groups().equals("always");
+    }
+
+    boolean isLarge() {
+        return placing.isLarge();
     }
 
     boolean isOff() {
@@ -111,11 +129,13 @@ public final class TensorParallelPlanning {
             return Future.succeededFuture(
                     present.stream().map(TensorParallelController.Formed::group).toList());
         }
+        if (present.isEmpty()) {
+            promptSpeedup = placing.promptSpeedup();
+        }
         TensorParallelPlanInputs facts = facts(layout, reports);
         // Forced groups do not depend on their ways.
         return (facts.isForced() ? onWorker(() -> unsurveyed(facts, LinkTimes.LOCAL)) : surveyed(facts, present))
-                .compose(question ->
-                        onWorker(() -> orders(facts, question, GroupPlanner.plan(question, crews(layout, present)))));
+                .compose(question -> onWorker(() -> orders(facts, question, plan(facts, question, present))));
     }
 
     /** What each choice would give, as {@link ChoiceReport} tells it. It changes nothing. */
@@ -130,7 +150,7 @@ public final class TensorParallelPlanning {
         TensorParallelPlanInputs facts = facts(layout, reports);
         return surveyed(facts, present)
                 .compose(question -> onWorker(() -> {
-                    GroupPlan chosen = GroupPlanner.plan(question, crews(layout, present));
+                    GroupPlan chosen = plan(facts, question, present);
                     List<Assignment> orders = orders(facts, question, chosen);
                     var running = new HashMap<LayerRange, GroupMessage.Standing>();
                     for (TensorParallelController.Formed formed : present) {
@@ -140,8 +160,15 @@ public final class TensorParallelPlanning {
                             running.put(formed.group().layers(), leader);
                         }
                     }
-                    return new ChoiceReport(placement, question, NodeId::toHex).of(chosen, running);
+                    return new ChoiceReport(placement, question, NodeId::toHex)
+                            .of(chosen, running, facts.lessons().promptSpeedup());
                 }));
+    }
+
+    private static GroupPlan plan(
+            TensorParallelPlanInputs facts, GroupQuestion question, List<TensorParallelController.Formed> present) {
+        return GroupPlanner.plan(
+                question, crews(facts.layout(), present), facts.lessons().promptSpeedup());
     }
 
     private <T> Future<T> onWorker(Callable<T> work) {
@@ -170,8 +197,8 @@ public final class TensorParallelPlanning {
     }
 
     /** Many nodes meet at switches, so each one's link to the leader stands for its links to the other helpers. */
-    private static Set<Distances.Way> toMeasure(TensorParallelPlanInputs facts, Set<Distances.Way> ways) {
-        return facts.nodes().size() <= ControlPlane.SMALL_SWARM
+    private Set<Distances.Way> toMeasure(TensorParallelPlanInputs facts, Set<Distances.Way> ways) {
+        return !isLarge()
                 ? ways
                 : ways.stream()
                         .filter(way -> facts.layout().leaders().contains(way.from()))
@@ -194,6 +221,10 @@ public final class TensorParallelPlanning {
         experience
                 .unlinked(System.nanoTime())
                 .forEach(pair -> unlinked.put(pair, "its leader could not link it, and tries again later"));
+        experience
+                .fruitless(System.nanoTime())
+                .forEach(pair ->
+                        unlinked.put(pair, "its group was no faster than the leader alone; it is tried again later"));
         unlinked.putAll(surveys.distances().unreachable());
         var ways = new TensorParallelPlanInputs.Ways(
                 placing.links(),
@@ -219,6 +250,8 @@ public final class TensorParallelPlanning {
                     busy.put(id, "it holds experts");
                 } else if (node.standsBack()) {
                     busy.put(id, node.inUse() ? "other programs need it" : "it is on battery");
+                } else if (!isForced() && !occupation.apply(id).isEmpty()) {
+                    busy.put(id, occupation.apply(id));
                 }
             }
         }
@@ -229,7 +262,8 @@ public final class TensorParallelPlanning {
                 layout,
                 nodes,
                 reports,
-                new TensorParallelPlanInputs.Lessons(busy, paces, experience.exchanges(), Set.copyOf(older)));
+                new TensorParallelPlanInputs.Lessons(
+                        busy, paces, experience.exchanges(), Set.copyOf(older), promptSpeedup));
     }
 
     /** For each stage the group that runs it now, or its node alone. */

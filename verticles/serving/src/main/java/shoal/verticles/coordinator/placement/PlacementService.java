@@ -10,10 +10,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -32,9 +33,11 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.internal.placement.LoadForecast;
 import shoal.codec.internal.placement.PlacementPolicy;
 import shoal.codec.internal.placement.PlacementPolicy.Occasion;
+import shoal.codec.internal.placement.Situation;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.Fitting;
@@ -83,7 +86,7 @@ public final class PlacementService {
     private final Profile profile;
     private final KvCacheTypeSelector cache;
     private final Set<NodeId> privateNodes;
-    private final IntSupplier neededContext;
+    private final Supplier<@Nullable Coordinator> state;
     private final RoundTripTimeCache roundTrips = new RoundTripTimeCache();
 
     /** Since when nodes are known to compute much slower than they were measured. */
@@ -96,7 +99,7 @@ public final class PlacementService {
     private Map<NodeId, Long> reviewed = Map.of();
     private boolean reviewedInt8;
 
-    /** @param neededContext as {@link Coordinator#neededContext} */
+    /** @param state gives null until the model is known */
     public PlacementService(
             Vertx vertx,
             PeerNetwork endpoint,
@@ -104,15 +107,30 @@ public final class PlacementService {
             NodeCommandClient commands,
             Profile profile,
             KvCacheTypeSelector cache,
-            IntSupplier neededContext) {
+            Supplier<@Nullable Coordinator> state) {
         this.cache = cache;
-        this.neededContext = neededContext;
+        this.state = state;
         this.bus = bus;
         this.vertx = vertx;
         this.endpoint = endpoint;
         this.commands = commands;
         this.profile = profile;
         privateNodes = profile.coordinator().privateNodeIds();
+    }
+
+    private int neededContext() {
+        return state.get() instanceof Coordinator known ? known.neededContext() : 0;
+    }
+
+    /** As {@link NodeSpeeds#promptSpeedup}. */
+    public double promptSpeedup() {
+        return state.get() instanceof Coordinator known
+                ? known.upkeep().reconciler().speeds().promptSpeedup()
+                : NodeSpeeds.ASSUMED_PROMPT_SPEEDUP;
+    }
+
+    public boolean isLarge() {
+        return state.get() instanceof Coordinator known && known.isLarge();
     }
 
     /**
@@ -146,33 +164,44 @@ public final class PlacementService {
         }
     }
 
-    /**
-     * The result of a search for a better placement.
-     *
-     * @param better null if the layers stay
-     * @param searchNanos what the search took, without the wait for other machines
-     * @param shares as {@link Planned#shares}, whether the layers move or stay
-     */
-    public record Improvement(@Nullable Planned better, long searchNanos, Map<NodeId, ExpertShare> shares) {}
+    /** @param searchNanos what the search took, without the wait for other machines */
+    public record Improvement(PlacementPolicy.Move move, long searchNanos) {}
 
-    /** Looks for a placement that is worth moving to. Fails as {@link #plan} does. */
+    /** Looks for a plan that is worth moving to. Fails as {@link #plan} does. */
     public Future<Improvement> improve(
-            ServedModel model, Collection<Result.Capabilities> nodes, Way now, int sequences) {
+            ServedModel model, Collection<Result.Capabilities> nodes, Way now, int sequences, Situation situation) {
+        return consult(model, nodes, now, sequences, policy -> {
+            long began = System.nanoTime();
+            return new Improvement(policy.improve(now, situation), System.nanoTime() - began);
+        });
+    }
+
+    /** As {@link PlacementPolicy#forecast}. */
+    public Future<Optional<LoadForecast>> forecast(
+            ServedModel model, Collection<Result.Capabilities> nodes, Way now, Situation situation) {
+        return consult(
+                model,
+                nodes,
+                now,
+                situation.demand().requests(),
+                policy -> Optional.ofNullable(policy.forecast(now, situation)));
+    }
+
+    private <T> Future<T> consult(
+            ServedModel model,
+            Collection<Result.Capabilities> nodes,
+            Way now,
+            int sequences,
+            Function<PlacementPolicy, T> question) {
         List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
         return Future.join(measureWays(all), learnDisks(model)).compose(_ -> {
             LinkTimes links = links();
-            int needed = neededContext.getAsInt();
+            int needed = neededContext();
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node -> now.runsOn(node.node()) || roundTrips.knows(endpoint.nodeId(), node.node()))
                     .toList();
-            return search(model, measured, () -> {
-                long began = System.nanoTime();
-                PlacementPolicy policy = policy(model, measured, links, sequences, needed);
-                PlacementPolicy.Move move = policy.improve(now);
-                Planned better = move.better() instanceof Fitting.Fit fit ? planned(model, policy, fit) : null;
-                return new Improvement(better, System.nanoTime() - began, move.shares());
-            });
+            return search(model, measured, () -> question.apply(policy(model, measured, links, sequences, needed)));
         });
     }
 
@@ -190,12 +219,11 @@ public final class PlacementService {
         Future<?> measured = keep ? Future.succeededFuture() : Future.join(measureWays(all), learnDisks(model));
         return measured.compose(_ -> {
             LinkTimes links = links();
-            int needed = neededContext.getAsInt();
+            int needed = neededContext();
             return search(model, all, () -> {
                 PlacementPolicy policy = policy(model, all, links, sequences, needed);
                 Fitting.Fit fit = policy.place(keep ? Occasion.FAILOVER : explain ? Occasion.IDEAL : Occasion.FIRST);
-                PlacementPlan plan =
-                        explain ? PlacementPlanner.explain(fit.cut().question()) : fit.plan();
+                PlacementPlan plan = explain ? Fitting.explained(fit) : fit.plan();
                 return planned(model, policy, new Fitting.Fit(fit.cut(), plan, fit.mixture()));
             });
         });
@@ -522,20 +550,23 @@ public final class PlacementService {
         return node.kernels() + " on " + node.cores() + " cores";
     }
 
-    /** What a node would reach with all of the model; 0 while it is not measured. */
-    public static double tokensPerSecond(ServedModel model, Result.Capabilities node) {
-        return speeds(model, List.of(node)).get(node.node()) instanceof LikeSpeeds.Settled speed
-                ? speed.bytesPerSecond()
-                        / Offloading.of(node.devices())
-                                .slowdown(model.finestParts().stream()
-                                        .mapToLong(LayerWeights.Part::memoryBytes)
-                                        .sum())
-                        / Math.max(
-                                1,
-                                model.finestParts().stream()
-                                        .mapToLong(LayerWeights.Part::tokenBytes)
-                                        .sum())
-                : 0;
+    /** What a node would reach with all of the model, by its real work or else by its probe; 0 while it is not measured. */
+    public static double tokensPerSecond(ServedModel model, Result.Capabilities node, @Nullable NodeSpeeds table) {
+        Offloading gpu = Offloading.of(node.devices());
+        double bytesPerSecond = table != null && table.isMeasured(node.node())
+                ? table.usual(node.node()).bytesPerSecond() * gpu.slowdown(loadedBytes(node))
+                : measured(model, node) instanceof SpeedWindow.Estimate probe ? probe.bytesPerSecond() : 0;
+        List<LayerWeights.Part> parts = model.finestParts();
+        return bytesPerSecond
+                / gpu.slowdown(
+                        parts.stream().mapToLong(LayerWeights.Part::memoryBytes).sum())
+                / Math.max(
+                        1,
+                        parts.stream().mapToLong(LayerWeights.Part::tokenBytes).sum());
+    }
+
+    private static long loadedBytes(Result.Capabilities node) {
+        return node.loaded().stream().mapToLong(Result.LoadedShard::memoryBytes).sum();
     }
 
     private static SpeedWindow.@Nullable Estimate measured(ServedModel model, Result.Capabilities node) {
@@ -566,7 +597,7 @@ public final class PlacementService {
                 ? Future.succeededFuture()
                 : RoundTripProbe.measure(endpoint, mine)
                         .onSuccess(trips -> trips.forEach((node, nanos) -> learn(endpoint.nodeId(), node, nanos)));
-        if (contacts.size() <= ControlPlane.SMALL_SWARM) {
+        if (!isLarge()) {
             return Future.join(own, measurePairs(contacts, now)).otherwiseEmpty();
         }
         return own.transform(_ -> {

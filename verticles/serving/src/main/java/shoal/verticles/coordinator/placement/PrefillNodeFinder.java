@@ -42,15 +42,19 @@ public final class PrefillNodeFinder {
                 .collect(Collectors.toSet());
     }
 
+    /** Whether a node's version and trust allow it to compute beside the primary. */
+    public static boolean mayCompute(Result.Capabilities node, Profile profile) {
+        return node.architectures().contains(Abilities.SECTIONS)
+                && profile.coordinator().trusts(node.node());
+    }
+
     /** A machine on battery or in use prefills only where it is a stage anyway. */
     public LayerHolders among(Collection<Result.Capabilities> nodes, Pipeline answering) {
         Map<NodeId, LikeSpeeds.Settled> speeds = PlacementService.speeds(model, nodes);
         var holders = new ArrayList<LayerHolders.Holder>();
         for (Result.Capabilities node : nodes) {
             boolean answers = answering.runsOn(node.node());
-            if (node.architectures().contains(Abilities.SECTIONS)
-                    && profile.coordinator().trusts(node.node())
-                    && (answers || !node.standsBack())) {
+            if (mayCompute(node, profile) && (answers || !node.standsBack())) {
                 double speed = speeds.get(node.node()) instanceof LikeSpeeds.Settled known ? known.bytesPerSecond() : 0;
                 Stream.concat(
                                 answering.rangesOf(node.node()),

@@ -17,6 +17,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Pipeline;
@@ -53,6 +54,7 @@ public final class SwarmStatus {
     private final Supplier<@Nullable ServedModel> model;
     private final Supplier<@Nullable Pipeline> pipeline;
     private final Supplier<List<StatusMessage.GroupState>> groups;
+    private final Supplier<@Nullable NodeSpeeds> speeds;
     private final Map<NodeId, Result.Capabilities> lastHeard = new HashMap<>();
     private DhtMessage.ProvidersFound listed = new DhtMessage.ProvidersFound(List.of());
 
@@ -65,7 +67,9 @@ public final class SwarmStatus {
             HeartbeatMonitor watch,
             Supplier<@Nullable ServedModel> model,
             Supplier<@Nullable Pipeline> pipeline,
-            Supplier<List<StatusMessage.GroupState>> groups) {
+            Supplier<List<StatusMessage.GroupState>> groups,
+            Supplier<@Nullable NodeSpeeds> speeds) {
+        this.speeds = speeds;
         this.bus = bus;
         capabilities = new CapabilityClient(commands, ASK_TIMEOUT);
         this.profile = profile;
@@ -212,7 +216,10 @@ public final class SwarmStatus {
                                 machine.loaded().stream()
                                         .mapToLong(Result.LoadedShard::memoryBytes)
                                         .sum()),
-                        model.get() instanceof ServedModel known ? PlacementService.tokensPerSecond(known, machine) : 0,
+                        model.get() instanceof ServedModel known
+                                ? PlacementService.tokensPerSecond(
+                                        known, machine, helps(machine.node()) ? null : speeds.get())
+                                : 0,
                         machine.onBattery(),
                         machine.inUse()));
     }
