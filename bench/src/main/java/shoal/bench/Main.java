@@ -29,6 +29,7 @@ import shoal.bench.serving.DailyCommand;
 import shoal.bench.serving.HomeCommand;
 import shoal.bench.serving.LoadsCommand;
 import shoal.bench.serving.ServingCommand;
+import shoal.bench.serving.UnequalCommand;
 import shoal.verticles.cli.Relaunch;
 import shoal.verticles.environment.Environment;
 
@@ -58,6 +59,7 @@ import shoal.verticles.environment.Environment;
             DailyCommand.class,
             CrowdCommand.class,
             AgentCommand.class,
+            UnequalCommand.class,
             LoadsCommand.class,
             HomeCommand.class,
             ServingCommand.class

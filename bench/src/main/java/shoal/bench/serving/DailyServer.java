@@ -171,6 +171,16 @@ final class DailyServer implements AutoCloseable {
         return log().replaceFirst("(?s).*shoal join (sh1-\\S+).*", "$1");
     }
 
+    /** The same, of a machine that has only just started. */
+    String awaitInvitation() throws IOException, InterruptedException {
+        return retry(() -> {
+            if (!log().contains("shoal join sh1-")) {
+                throw new IOException("it has printed no invitation");
+            }
+            return invitation();
+        });
+    }
+
     static String read(Path log) throws IOException {
         return new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
     }
@@ -300,13 +310,15 @@ final class DailyServer implements AutoCloseable {
         return request;
     }
 
+    byte[] ask(String path, ObjectNode body) throws IOException {
+        try (InputStream answer = post(path, body).getInputStream()) {
+            return answer.readAllBytes();
+        }
+    }
+
     /** Asks until the request is answered. */
     void awaitAnswer(String path, ObjectNode body) throws IOException, InterruptedException {
-        retry(() -> {
-            try (InputStream answer = post(path, body).getInputStream()) {
-                return answer.readAllBytes();
-            }
-        });
+        retry(() -> ask(path, body));
     }
 
     /** Asks for a page until it is as wanted. */
