@@ -45,8 +45,13 @@ class ParallelPrefillPlannerTest extends PlainSurroundings {
         speeds.carried(id(1), 1000e6);
         assertEquals("0-7@b 8-11@a", told(planner(Set.of(), 2, 4).plan(0, 10_000)));
         assertEquals("0-6@b 7-11@a", told(planner(Set.of(8, 9, 10, 11), 2, 4).plan(0, 10_000)));
-
         assertEquals("", told(planner(Set.of(), 2, 4).plan(100_000, 101_000)), "the earlier pages would take longer");
+    }
+
+    @Test
+    void anUnknownSpeedCountsAsEqual() {
+        speeds.carried(id(1), 1000e6);
+        assertEquals("0-5@b 6-11@a", told(planner(Set.of(), 2, 0).plan(0, 10_000)));
     }
 
     @Test
