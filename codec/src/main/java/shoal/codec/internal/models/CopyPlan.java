@@ -114,6 +114,11 @@ public final class CopyPlan {
         return lostSources.contains(machine);
     }
 
+    /** Whether this machine is the source or a mirror of any model. */
+    boolean countsOn(MemberDisk disk) {
+        return duties.containsKey(disk.id()) || models.values().stream().anyMatch(files -> isSource(disk, files));
+    }
+
     /** The model with these weights, if the plan has it. */
     public Optional<ModelFiles> model(Hash256 weights) {
         return Optional.ofNullable(models.get(weights));

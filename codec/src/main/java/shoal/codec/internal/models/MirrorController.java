@@ -31,6 +31,9 @@ public final class MirrorController implements Machine<MirrorController.Input, M
     /** A new keeper cannot remind a mirror that it has never heard of, so each mirror also asks by itself. */
     private static final Duration MIRRORS_REST = Duration.ofHours(1);
 
+    /** Reports can overtake each other, so a keeper asks the sources and mirrors again even if they seem to be in order. */
+    private static final Duration RECHECK = Duration.ofHours(1);
+
     private static final Backoff RETRIES = Backoff.of(Duration.ofSeconds(1), REST);
 
     /** A machine's part in the survey of all disks. */
@@ -90,6 +93,7 @@ public final class MirrorController implements Machine<MirrorController.Input, M
     private Map<NodeId, Set<Hash256>> behind = Map.of();
 
     private long remindNanos;
+    private long recheckNanos = Long.MAX_VALUE;
     private int reminders;
 
     /** A copy that could not be deleted is tried ever less often, whatever other news comes. */
@@ -220,5 +224,13 @@ public final class MirrorController implements Machine<MirrorController.Input, M
             remindNanos = nowNanos + RETRIES.nanos(reminders++);
             late.forEach(machine -> effects.add(new Effect.Remind(machine)));
         }
+        if (nowNanos >= recheckNanos) {
+            plan.disks().stream()
+                    .filter(disk ->
+                            disk.isOn() && !disk.id().equals(self) && !late.contains(disk.id()) && plan.countsOn(disk))
+                    .forEach(disk -> effects.add(new Effect.Remind(disk.id())));
+            recheckNanos = Long.MAX_VALUE;
+        }
+        recheckNanos = Math.min(recheckNanos, nowNanos + RECHECK.toNanos());
     }
 }

@@ -19,7 +19,13 @@ class CopySimTest {
     @SeedSource(
             quick = 20,
             value = 1000,
-            failed = {5665413420572526910L, -6127366493440684190L, -308771745906645890L, -4104399792986244092L})
+            failed = {
+                5665413420572526910L,
+                -6127366493440684190L,
+                -308771745906645890L,
+                -4104399792986244092L,
+                -4026609764655630765L
+            })
     void noModelIsLostAndEachHasItsMirrors(long seed) {
         new CopyWorld(seed, CopyWorld.Bug.NONE).run();
     }
