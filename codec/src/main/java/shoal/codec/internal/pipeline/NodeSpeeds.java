@@ -10,14 +10,17 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
+import shoal.codec.pipeline.LikeSpeeds;
+import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.PlacementPlanner;
+import shoal.codec.pipeline.SpeedWindow;
 import shoal.codec.wire.Frame;
 
 /**
  * The one table of how fast each node is with one model: for a step, for a token, and on its link. The nodes' probes give the first
  * figures, and each micro-batch corrects them. A node that has computed nothing yet counts like those that have, scaled by its probe.
  *
- * <p>Plans that last read the {@link #usual} speed. Decisions about one request read the {@link #recent} one.
+ * <p>Plans for a load read the {@link #usual} speed, and those for one request the {@link #lone} one. Decisions about a running request read the {@link #recent} one.
  */
 public final class NodeSpeeds {
     /** The best of so many transfers counts, since other traffic and cold code only ever lower a rate. */
@@ -57,6 +60,9 @@ public final class NodeSpeeds {
     private static final long RECENT_NANOS = Duration.ofMinutes(1).toNanos();
 
     private static final long KEPT_NANOS = Duration.ofMinutes(10).toNanos();
+
+    /** After so long, all probes of a node that has slowed down are from the time since. */
+    private static final long SLOW_NANOS = Duration.ofMinutes(3).toNanos();
 
     /** The mix of prompts and answers is that of about so many sampled tokens. */
     private static final double MIX_TOKENS = 10_000;
@@ -105,7 +111,8 @@ public final class NodeSpeeds {
     }
 
     private final Map<NodeId, Row> rows = new LinkedHashMap<>();
-    private final Map<NodeId, Double> probes = new HashMap<>();
+    private final Map<NodeId, LikeSpeeds.Settled> probes = new HashMap<>();
+    private final Map<NodeId, Long> slowSince = new HashMap<>();
     private final Map<NodeId, ArrayDeque<Double>> links = new HashMap<>();
     private LayerWork work = LayerWork.UNKNOWN;
     private double promptTokens;
@@ -122,9 +129,38 @@ public final class NodeSpeeds {
 
     /** What a node has measured of itself, with single tokens; 0 if it has not. */
     public void probed(NodeId node, double bytesPerSecond) {
-        if (bytesPerSecond > 0) {
-            probes.put(node, bytesPerSecond);
+        if (bytesPerSecond > 0
+                && !(probes.get(node) instanceof LikeSpeeds.Settled known
+                        && known.bytesPerSecond() == bytesPerSecond)) {
+            probes.put(node, new LikeSpeeds.Settled(bytesPerSecond, bytesPerSecond, bytesPerSecond, false));
         }
+    }
+
+    /** The same for all nodes at once. Those that their probes cannot tell apart get one figure, so that noise moves no layers. */
+    public void probed(List<LikeSpeeds.Told> nodes, long nowNanos) {
+        slowSince.values().removeIf(since -> nowNanos - since > SLOW_NANOS);
+        probes.putAll(LikeSpeeds.of(nodes.stream().map(this::asOfLate).toList()));
+    }
+
+    /** A node's micro-batches have become much slower, which its probes will show only later. */
+    public void slowed(NodeId node, long nowNanos) {
+        slowSince.put(node, nowNanos);
+    }
+
+    private LikeSpeeds.Told asOfLate(LikeSpeeds.Told told) {
+        return slowSince.containsKey(told.node()) && told.measured() instanceof SpeedWindow.Estimate probe
+                ? new LikeSpeeds.Told(
+                        told.node(),
+                        told.kind(),
+                        new SpeedWindow.Estimate(
+                                Math.max(1, probe.bytesPerSecond() / Pace.TIMES_SLOWER),
+                                Math.max(1, probe.mayReach() / Pace.TIMES_SLOWER)))
+                : told;
+    }
+
+    /** Each node's speed in the steps of a lone request, with its uncertainty; empty while no node has told one. */
+    public Map<NodeId, LikeSpeeds.Settled> lone() {
+        return Map.copyOf(probes);
     }
 
     /** A micro-batch has passed these stages. */
@@ -252,7 +288,7 @@ public final class NodeSpeeds {
         double token = 0;
         for (Map.Entry<NodeId, Row> each : rows.entrySet()) {
             double scale =
-                    probes.containsKey(node) && probes.get(each.getKey()) instanceof Double other ? other / probe : 1;
+                    probes.containsKey(node) && probes.containsKey(each.getKey()) ? probe(each.getKey()) / probe : 1;
             step += Math.log(scale * each.getValue().usual.stepNanos);
             token += Math.log(scale * each.getValue().usual.tokenNanos);
         }
@@ -261,9 +297,12 @@ public final class NodeSpeeds {
 
     /** In bytes a second. A node that has told nothing counts as the slowest that has. */
     public double probe(NodeId node) {
-        return probes.get(node) instanceof Double own
-                ? own
-                : probes.isEmpty() ? PlacementPlanner.ASSUMED_BYTES_PER_SECOND : Collections.min(probes.values());
+        return probes.get(node) instanceof LikeSpeeds.Settled own
+                ? own.bytesPerSecond()
+                : probes.values().stream()
+                        .mapToDouble(LikeSpeeds.Settled::bytesPerSecond)
+                        .min()
+                        .orElse(PlacementPlanner.ASSUMED_BYTES_PER_SECOND);
     }
 
     public Speed recent(NodeId node) {

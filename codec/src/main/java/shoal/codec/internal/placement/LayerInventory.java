@@ -1,6 +1,7 @@
 package shoal.codec.internal.placement;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -9,12 +10,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.CutCosts;
-import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Standing;
 
@@ -199,46 +198,49 @@ final class LayerInventory {
         return !making.isEmpty();
     }
 
-    /** Counts a spare, a reserve or a replica's stage as being loaded. Returns false if it is there, on its way, or has failed. */
-    boolean begin(Holding holding) {
-        return !holds(holding) && !failed.contains(holding) && making.add(holding);
+    /** Whether a holding is not there, not on its way, and has not failed. */
+    boolean lacks(Holding holding) {
+        return !holds(holding) && !failed.contains(holding) && !making.contains(holding);
     }
 
-    /**
-     * Asks the {@link SparePlanner} what these nodes should load. It counts as being made from now on.
-     *
-     * @param nodes the fastest first
-     */
-    List<Holding> nextSpares(List<Member> nodes, int copies) {
-        return nextSpares(nodes, copies, _ -> true);
+    /** Counts a replica's stage as being loaded. */
+    void beginStage(Holding stage) {
+        making.add(stage);
     }
 
-    /** The same, as if only some of the present spares were there. */
-    List<Holding> nextSpares(List<Member> nodes, int copies, Predicate<NodeId> counts) {
-        var holders = new Standing(planned().holders().stream()
-                .map(all -> all.stream().filter(counts).toList())
-                .toList());
-        List<Holding> next = new SparePlanner(parts.withContext(Math.min(context(), spareContext)), cut)
-                .missing(
-                        holders,
-                        reserves.values(),
-                        nodes.stream()
-                                .filter(node -> !reserves.containsKey(node.id()))
-                                .sorted(Comparator.comparing(node -> !keepsBits(node.id())))
-                                .toList(),
-                        failed,
-                        copies);
-        next.stream()
+    /** Counts spares and reserves as being loaded. */
+    void beginSpares(List<Holding> spares) {
+        reserves.putAll(reserves(spares));
+        making.addAll(spares);
+    }
+
+    /** Each node's reserve, if these spares and reserves were loaded too. */
+    Map<NodeId, LayerRange> reserves(List<Holding> further) {
+        var all = new HashMap<>(reserves);
+        further.stream()
                 .filter(each -> !cut.contains(each.layers()))
-                .forEach(reserve -> reserves.put(reserve.node(), reserve.layers()));
-        making.addAll(next);
-        return next;
+                .forEach(each -> all.put(each.node(), each.layers()));
+        return all;
+    }
+
+    Set<Holding> failed() {
+        return Collections.unmodifiableSet(failed);
+    }
+
+    SparePlanner sparePlanner() {
+        return new SparePlanner(parts.withContext(Math.min(context(), spareContext)), cut);
     }
 
     /** Returns the holdings as they will be once all spares have loaded. */
     Standing planned() {
+        return planned(List.of());
+    }
+
+    /** The same, with further spares. */
+    Standing planned(List<Holding> further) {
         Standing planned = standing();
-        for (Holding spare : making) {
+        for (Holding spare :
+                Stream.concat(making.stream(), further.stream()).distinct().toList()) {
             if (cut.contains(spare.layers())) {
                 planned = planned.with(cut.indexOf(spare.layers()), spare.node());
             }

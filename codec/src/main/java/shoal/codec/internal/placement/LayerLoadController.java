@@ -1,7 +1,6 @@
 package shoal.codec.internal.placement;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -10,7 +9,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
@@ -24,13 +22,10 @@ import shoal.codec.pipeline.Way;
 import shoal.codec.wire.Urgency;
 
 /**
- * Orders the loads and unloads that bring the nodes to the {@link Layout} and the {@link SparePlanner}'s choice, and keeps the
+ * Orders the loads and unloads that bring the nodes to the {@link Layout} and its {@link SparePolicy}, and keeps the
  * {@link LayerInventory} true to their results.
  */
 final class LayerLoadController {
-    /** An idle node takes the place of a spare if it is so many times as fast. */
-    private static final double CLEARLY_FASTER = 1.05;
-
     private enum Purpose {
         STAGE,
         SPARE,
@@ -238,114 +233,53 @@ final class LayerLoadController {
         return factor.deadlineNanos();
     }
 
-    /** Transfers go first to what shortens a failover, so the replicas with other cuts wait for the primary's spares. */
-    private List<Holding> nextLoads(List<Member> free) {
-        Set<NodeId> ready = free.stream()
-                .filter(node -> node.memoryBytes() > 0 && isInReplica(node.id()))
-                .map(Member::id)
-                .filter(node -> registry.holdings(node).stream().allMatch(this::isPlanned))
-                .collect(Collectors.toSet());
-        var next = new ArrayList<Holding>();
-        for (Holding stage : layout.holdings()) {
-            if (ready.contains(stage.node())
-                    && (inventory().cut().contains(stage.layers())
-                            || !inventory().isMakingSpares())
-                    && inventory().begin(stage)) {
-                next.add(stage);
-            }
-        }
-        next.addAll(
-                nextSpares(free.stream().filter(node -> !isInReplica(node.id())).toList()));
-        return next;
+    private SparePolicy policy() {
+        return new SparePolicy(
+                layout,
+                inventory(),
+                registry.working().stream()
+                        .map(node -> new SparePolicy.Node(
+                                node,
+                                roleOf(node.id()),
+                                registry.speeds.probe(node.id()),
+                                registry.kinds.apply(node.id())))
+                        .toList(),
+                registry.isLarge(),
+                factor.copies());
     }
 
-    private List<Holding> nextSpares(List<Member> free) {
+    private SparePolicy.Role roleOf(NodeId node) {
+        return routes.serving != null && routes.serving.runsOn(node)
+                ? SparePolicy.Role.PRIMARY
+                : isInReplica(node) ? SparePolicy.Role.REPLICA : SparePolicy.Role.IDLE;
+    }
+
+    private List<Holding> beginLoads() {
         if (registry.isGrowing(turn.nowNanos())) {
             pauseSpares();
         }
-        if (factor.pauses()) {
-            return inventory().nextSpares(free, ReplicationFactor.AT_ONCE);
-        }
-        if (!registry.isLarge()) {
-            return inventory().nextSpares(free, Integer.MAX_VALUE);
-        }
-        Predicate<NodeId> isFast = fastEnough();
-        var next = new ArrayList<>(inventory()
-                .nextSpares(
-                        free.stream()
-                                .filter(node ->
-                                        isFast.test(node.id()) && inventory().keepsBits(node.id()))
-                                .toList(),
-                        factor.copies(),
-                        isFast));
-        next.addAll(inventory().nextSpares(free, factor.copies()));
-        Set<String> measured = inventory().planned().holders().stream()
-                .flatMap(List::stream)
-                .map(registry.kinds)
-                .collect(Collectors.toCollection(HashSet::new));
-        next.addAll(inventory()
-                .nextSpares(
-                        free.stream()
-                                .filter(node -> node.pinned() != null
-                                        || node.memoryBytes() > 0 && measured.add(registry.kinds.apply(node.id())))
-                                .toList(),
-                        Integer.MAX_VALUE));
-        return next;
+        SparePolicy policy = policy();
+        Predicate<NodeId> isFree = node -> (routes.job == null || !routes.job.nodes.contains(node))
+                && !isUnloading(node)
+                && !evicting.contains(node);
+        List<Holding> stages = policy.missingStages(
+                isFree.and(node -> registry.holdings(node).stream().allMatch(this::isPlanned)));
+        stages.forEach(inventory()::beginStage);
+        List<Holding> spares = policy.missingSpares(isFree, factor.pauses());
+        inventory().beginSpares(spares);
+        return Stream.concat(stages.stream(), spares.stream()).toList();
     }
 
-    /** The nodes that are about as fast as the best that a large swarm could have as its few spares. Only probes compare idle nodes too. */
-    private Predicate<NodeId> fastEnough() {
-        Set<NodeId> computing = routes.serving == null ? Set.of() : Set.copyOf(routes.serving.nodes());
-        double least = registry.working().stream()
-                .filter(node -> node.memoryBytes() > 0
-                        && !computing.contains(node.id())
-                        && inventory().keepsBits(node.id()))
-                .map(node -> registry.speeds.probe(node.id()))
-                .sorted(Comparator.reverseOrder())
-                .limit((factor.copies() - 1L) * computing.size())
-                .reduce((_, slower) -> slower)
-                .orElse(0.0);
-        return node -> computing.contains(node) || CLEARLY_FASTER * registry.speeds.probe(node) >= least;
-    }
-
-    /** Frees the spares that neither safety nor the demand calls for. Their layers stay on the disks. */
+    /** Frees the memory of surplus spares. Their layers stay on the disks. */
     void unloadSurplus() {
-        if (!registry.isLarge() || turn.answers() > 0 || inventory().isMaking()) {
-            return;
-        }
-        List<List<NodeId>> holders = inventory().standing().holders();
-        Predicate<NodeId> isFast = fastEnough();
-        Set<NodeId> needed = holders.stream()
-                .flatMap(nodes -> nodes.stream()
-                        .sorted(Comparator.comparing(
-                                        (NodeId node) -> !inventory().keepsBits(node))
-                                .thenComparing(node -> !isFast.test(node)))
-                        .limit(factor.copies()))
-                .collect(Collectors.toSet());
-        Set<String> measured = needed.stream().map(registry.kinds).collect(Collectors.toCollection(HashSet::new));
-        for (Member node : registry.working()) {
-            List<Holding> spares = registry.holdings(node.id()).stream()
-                    .filter(each -> inventory().cut().contains(each.layers()))
-                    .toList();
-            if (!spares.isEmpty()
-                    && node.pinned() == null
-                    && !isInReplica(node.id())
-                    && !needed.contains(node.id())
-                    && !(spares.stream().anyMatch(inventory()::holds)
-                            && measured.add(registry.kinds.apply(node.id())))) {
-                spares.forEach(this::unload);
-            }
+        if (registry.isLarge() && turn.answers() == 0 && !inventory().isMaking()) {
+            policy().surplus(registry::holdings).forEach(this::unload);
         }
     }
 
     void makeSpares() {
         Standing now = inventory().standing();
-        List<Member> free = registry.working().stream()
-                .filter(node -> routes.job == null || !routes.job.nodes.contains(node.id()))
-                .filter(node -> !isUnloading(node.id()) && !evicting.contains(node.id()))
-                .sorted(Comparator.comparingDouble(node -> -registry.speeds.probe(node.id())))
-                .toList();
-        for (Holding spare : keepsSpares && !lean ? nextLoads(free) : List.<Holding>of()) {
+        for (Holding spare : keepsSpares && !lean ? beginLoads() : List.<Holding>of()) {
             int shard = inventory().cut().indexOf(spare.layers());
             if (shard < 0) {
                 // A reserve, or a stage of a replica with its own cut, belongs to no shard of the primary.

@@ -18,7 +18,7 @@ import shoal.codec.pipeline.Way;
 /**
  * The pipelines that were planned for a load, beside the primary. Each has the same stages as at least one other pipeline, its
  * <em>partner</em>, though its machines may divide those stages otherwise. Partners keep each other's KV backups, and the primary's are its
- * spares. A node that is in no pipeline is a spare of the primary too, as the {@link SparePlanner} decides.
+ * spares. A node that is in no pipeline is a spare of the primary too, as the {@link SparePolicy} decides.
  *
  * @param cut the primary's. With another one, the primary would have no partner
  * @param replicas the primary's partners come first

@@ -13,6 +13,8 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.pipeline.LikeSpeeds;
+import shoal.codec.pipeline.SpeedWindow;
 import shoal.codec.wire.Frame;
 
 /** Four layers of 100 MB and a head of 200 MB. Node 0 has the first two layers, and node 1 the rest. */
@@ -73,6 +75,23 @@ class NodeSpeedsTest {
         assertEquals(5e9, speeds.usual(id(2)).bytesPerSecond(), 1);
         work(100, 1);
         assertSpeed(2 * Math.sqrt(0.2 * 0.1), 2 * Math.sqrt(0.01 * 0.03), speeds.usual(id(2)));
+    }
+
+    @Test
+    void aLoneRequestSeesLikeProbesAsEqualAndANodeThatHasSlowedDownAsSlow() {
+        List<LikeSpeeds.Told> told = List.of(
+                new LikeSpeeds.Told(id(0), "", new SpeedWindow.Estimate(8_000, 9_000)),
+                new LikeSpeeds.Told(id(1), "", new SpeedWindow.Estimate(7_600, 8_400)));
+        speeds.probed(told, 0);
+        speeds.probed(id(1), 8_000);
+        assertEquals(
+                new LikeSpeeds.Settled(8_000, 7_600, 8_400, false),
+                speeds.lone().get(id(1)));
+        speeds.slowed(id(0), 0);
+        speeds.probed(told, 1);
+        assertEquals(2_000, speeds.probe(id(0)));
+        speeds.probed(told, Duration.ofMinutes(4).toNanos());
+        assertEquals(8_000, speeds.probe(id(0)));
     }
 
     @Test

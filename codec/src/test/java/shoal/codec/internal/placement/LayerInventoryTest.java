@@ -58,7 +58,7 @@ final class LayerInventoryTest {
         inventory.computedBy(List.of(id(1), id(2)));
         assertEquals(
                 List.of(holding(3, FRONT), holding(4, BACK)),
-                inventory.nextSpares(List.of(member(9, 20), member(3, 20), member(4, 20)), 2));
+                nextSpares(List.of(member(9, 20), member(3, 20), member(4, 20)), 2));
         inventory.add(holding(9, FRONT));
         inventory.add(holding(3, FRONT));
         assertEquals(
@@ -74,13 +74,13 @@ final class LayerInventoryTest {
 
     @Test
     void aSpareTakesTheShardWithFewestCopiesAndThenTheOneOnItsDisk() {
-        assertEquals(List.of(holding(3, BACK)), inventory.nextSpares(List.of(member(3, 20, BACK)), Integer.MAX_VALUE));
-        assertEquals(List.of(holding(4, FRONT)), inventory.nextSpares(List.of(member(4, 20, BACK)), Integer.MAX_VALUE));
+        assertEquals(List.of(holding(3, BACK)), nextSpares(List.of(member(3, 20, BACK)), Integer.MAX_VALUE));
+        assertEquals(List.of(holding(4, FRONT)), nextSpares(List.of(member(4, 20, BACK)), Integer.MAX_VALUE));
     }
 
     @Test
     void whatALostNodeWasLoadingIsNoLongerCountedOn() {
-        inventory.nextSpares(List.of(member(3, 20), member(4, 20)), Integer.MAX_VALUE);
+        nextSpares(List.of(member(3, 20), member(4, 20)), Integer.MAX_VALUE);
         inventory.without(id(3));
         assertFalse(inventory.planned().holdsAny(id(3)));
         assertTrue(inventory.planned().holdsAny(id(4)));
@@ -90,16 +90,27 @@ final class LayerInventoryTest {
     void nodesTooSmallForAShardHoldDifferentLayers() {
         assertEquals(
                 List.of(holding(3, new LayerRange(0, 0)), holding(4, new LayerRange(1, 1))),
-                inventory.nextSpares(List.of(member(3, 19), member(4, 10), member(5, 9)), Integer.MAX_VALUE));
+                nextSpares(List.of(member(3, 19), member(4, 10), member(5, 9)), Integer.MAX_VALUE));
     }
 
     @Test
     void aLoadThatFailedIsTriedAgainOnlyOnceItIsForgiven() {
         List<Member> small = List.of(member(3, 10));
-        List<Holding> reserve = inventory.nextSpares(small, Integer.MAX_VALUE);
+        List<Holding> reserve = nextSpares(small, Integer.MAX_VALUE);
         inventory.made(reserve.getFirst(), false);
-        assertEquals(List.of(), inventory.nextSpares(small, Integer.MAX_VALUE));
+        assertEquals(List.of(), nextSpares(small, Integer.MAX_VALUE));
         inventory.forgiveFailures();
-        assertEquals(reserve, inventory.nextSpares(small, Integer.MAX_VALUE));
+        assertEquals(reserve, nextSpares(small, Integer.MAX_VALUE));
+    }
+
+    /** What a large swarm of one kind loads for so many copies, or a small one for all that it can have. */
+    private List<Holding> nextSpares(List<Member> free, int copies) {
+        List<SparePolicy.Node> nodes = free.stream()
+                .map(node -> new SparePolicy.Node(node, SparePolicy.Role.IDLE, 1, ""))
+                .toList();
+        List<Holding> next = new SparePolicy(Layout.LONE, inventory, nodes, copies < Integer.MAX_VALUE, copies)
+                .missingSpares(_ -> true, false);
+        inventory.beginSpares(next);
+        return next;
     }
 }

@@ -293,7 +293,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 upkeep.members(),
                 upkeep.audits().trust(),
                 drafts,
-                new PrefillNodeFinder(model, profile, cache.choice),
+                new PrefillNodeFinder(model, profile, cache.choice, upkeep::noteProbes),
                 upkeep.prefixes(),
                 cache.arithmetics,
                 upkeep::longestContext);

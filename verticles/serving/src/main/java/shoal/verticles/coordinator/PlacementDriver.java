@@ -27,6 +27,7 @@ import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.placement.PlacementPolicy;
 import shoal.codec.internal.placement.PlacementReconciler;
 import shoal.codec.internal.placement.Situation;
+import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.MixturePlanner;
@@ -426,7 +427,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
             case UpkeepEffect.Discover() -> members.discover();
             case UpkeepEffect.Plan plan -> answer(plan.ticket(), () -> place(plan));
             case UpkeepEffect.Improve wish -> answer(wish.ticket(), () -> improve(wish));
-            case UpkeepEffect.Distrust(NodeId node) -> placing.slow(node);
+            case UpkeepEffect.Distrust(NodeId node) -> reconciler().speeds().slowed(node, System.nanoTime());
             case UpkeepEffect.Load load ->
                 transfer(load.ticket(), loading.load(known(), load, () -> feed(new UpkeepInput.Usable(load.ticket()))));
             case UpkeepEffect.Unload unload ->
@@ -526,12 +527,9 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                 });
     }
 
-    /** Nodes that their probes cannot tell apart get one figure, so that noise changes no spare. */
-    private void noteProbes() {
-        if (driver.model() instanceof ServedModel model && speeds() instanceof NodeSpeeds table) {
-            PlacementService.speeds(model, members.working())
-                    .forEach((node, speed) -> table.probed(node, speed.bytesPerSecond()));
-        }
+    /** Enters the nodes' latest probes into the table, and returns {@link NodeSpeeds#lone}. */
+    Map<NodeId, LikeSpeeds.Settled> noteProbes() {
+        return driver.model() instanceof ServedModel model ? placing.speeds(model, members.working()) : Map.of();
     }
 
     private Situation situation() {

@@ -50,6 +50,7 @@ record TensorParallelPlanInputs(
      * @param paces as {@link shoal.codec.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
      * @param older nodes that would compute every step together, whatever they are told
+     * @param speeds as {@link shoal.codec.internal.pipeline.NodeSpeeds#lone}
      * @param promptSpeedup as {@link shoal.codec.internal.pipeline.NodeSpeeds#promptSpeedup}
      */
     record Lessons(
@@ -57,6 +58,7 @@ record TensorParallelPlanInputs(
             Map<NodeId, Double> paces,
             Map<LayerRange, Integer> exchanges,
             Set<NodeId> older,
+            Map<NodeId, LikeSpeeds.Settled> speeds,
             double promptSpeedup) {}
 
     /**
@@ -99,10 +101,10 @@ record TensorParallelPlanInputs(
             stages.add(new GroupQuestion.Stage(
                     layout.leaders().get(i), counted > 0 ? estimate.withExchanges(counted) : estimate));
         }
-        Map<NodeId, LikeSpeeds.Settled> speeds = PlacementService.speeds(model, nodes);
+
         var all = new HashMap<NodeId, GroupQuestion.Node>();
         for (Result.Capabilities node : nodes) {
-            LikeSpeeds.Settled speed = speeds.get(node.node());
+            LikeSpeeds.Settled speed = lessons.speeds().get(node.node());
             GroupMessage.Report report = reports.get(node.node());
             double pace = pace(node);
             all.put(

@@ -263,7 +263,12 @@ public final class TensorParallelPlanning {
                 nodes,
                 reports,
                 new TensorParallelPlanInputs.Lessons(
-                        busy, paces, experience.exchanges(), Set.copyOf(older), promptSpeedup));
+                        busy,
+                        paces,
+                        experience.exchanges(),
+                        Set.copyOf(older),
+                        placing.speeds(layout.model(), nodes),
+                        promptSpeedup));
     }
 
     /** For each stage the group that runs it now, or its node alone. */

@@ -48,7 +48,6 @@ import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Offloading;
-import shoal.codec.pipeline.Pace;
 import shoal.codec.pipeline.Placement;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
@@ -73,9 +72,6 @@ public final class PlacementService {
 
     private static final int MAX_PAIRWISE = 16;
 
-    /** Until then a node's own figures are of the time since. */
-    private static final long SLOW_NANOS = TimeUnit.MINUTES.toNanos(3);
-
     /** A machine that is busy answers late: shorter round trips are taken for those of a local network. */
     private static final long LOCAL_ROUND_TRIP_NANOS = 2 * LinkTimes.FAR_NANOS;
 
@@ -88,9 +84,6 @@ public final class PlacementService {
     private final Set<NodeId> privateNodes;
     private final Supplier<@Nullable Coordinator> state;
     private final RoundTripTimeCache roundTrips = new RoundTripTimeCache();
-
-    /** Since when nodes are known to compute much slower than they were measured. */
-    private final Map<NodeId, Long> slowSince = new HashMap<>();
 
     /** As {@link BusAddresses#DISK_LIMITS}. Workers read it. */
     private volatile Map<NodeId, List<LayerRange>> diskLimits = Map.of();
@@ -124,9 +117,14 @@ public final class PlacementService {
 
     /** As {@link NodeSpeeds#promptSpeedup}. */
     public double promptSpeedup() {
+        return table().promptSpeedup();
+    }
+
+    /** A forecast has no coordinator, and so only probes. */
+    private NodeSpeeds table() {
         return state.get() instanceof Coordinator known
-                ? known.upkeep().reconciler().speeds().promptSpeedup()
-                : NodeSpeeds.ASSUMED_PROMPT_SPEEDUP;
+                ? known.upkeep().reconciler().speeds()
+                : new NodeSpeeds();
     }
 
     public boolean isLarge() {
@@ -193,15 +191,17 @@ public final class PlacementService {
             Way now,
             int sequences,
             Function<PlacementPolicy, T> question) {
-        List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
+        List<Result.Capabilities> all = List.copyOf(nodes);
         return Future.join(measureWays(all), learnDisks(model)).compose(_ -> {
             LinkTimes links = links();
             int needed = neededContext();
+            Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, all);
             // A node whose distance is unknown would pass for a local one.
             List<Result.Capabilities> measured = all.stream()
                     .filter(node -> now.runsOn(node.node()) || roundTrips.knows(endpoint.nodeId(), node.node()))
                     .toList();
-            return search(model, measured, () -> question.apply(policy(model, measured, links, sequences, needed)));
+            return search(
+                    model, measured, () -> question.apply(policy(model, measured, speeds, links, sequences, needed)));
         });
     }
 
@@ -215,13 +215,14 @@ public final class PlacementService {
      */
     public Future<Planned> plan(
             ServedModel model, Collection<Result.Capabilities> nodes, int sequences, boolean keep, boolean explain) {
-        List<Result.Capabilities> all = nodes.stream().map(this::asOfLate).toList();
+        List<Result.Capabilities> all = List.copyOf(nodes);
         Future<?> measured = keep ? Future.succeededFuture() : Future.join(measureWays(all), learnDisks(model));
         return measured.compose(_ -> {
             LinkTimes links = links();
             int needed = neededContext();
+            Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, all);
             return search(model, all, () -> {
-                PlacementPolicy policy = policy(model, all, links, sequences, needed);
+                PlacementPolicy policy = policy(model, all, speeds, links, sequences, needed);
                 Fitting.Fit fit = policy.place(keep ? Occasion.FAILOVER : explain ? Occasion.IDEAL : Occasion.FIRST);
                 PlacementPlan plan = explain ? Fitting.explained(fit) : fit.plan();
                 return planned(model, policy, new Fitting.Fit(fit.cut(), plan, fit.mixture()));
@@ -243,13 +244,18 @@ public final class PlacementService {
 
     /** @param needed as {@link Coordinator#neededContext} */
     private PlacementPolicy policy(
-            ServedModel model, List<Result.Capabilities> nodes, LinkTimes links, int sequences, int needed) {
+            ServedModel model,
+            List<Result.Capabilities> nodes,
+            Map<NodeId, LikeSpeeds.Settled> speeds,
+            LinkTimes links,
+            int sequences,
+            int needed) {
         PlacementPolicy.Questions questions = (parts, ids, keep) -> {
             List<Result.Capabilities> some =
                     nodes.stream().filter(node -> ids.contains(node.node())).toList();
             return new PlacementPlanner.Question(
                     partBytes(model, parts, some),
-                    candidates(model, parts, some),
+                    candidates(model, parts, some, speeds),
                     endpoint.nodeId(),
                     links,
                     sequences,
@@ -310,7 +316,8 @@ public final class PlacementService {
         vertx.executeBlocking(
                         () -> model.embedder() != null
                                 ? 0
-                                : policy(model, nodes, LinkTimes.LOCAL, 1, 0).longestContext(most),
+                                : policy(model, nodes, Map.of(), LinkTimes.LOCAL, 1, 0)
+                                        .longestContext(most),
                         false)
                 .onSuccess(positions -> longestContext = reviewed == memory ? positions : longestContext);
     }
@@ -443,30 +450,6 @@ public final class PlacementService {
                 fit.mixture());
     }
 
-    /** A node computes much slower than it did; its own figures will tell only later. */
-    public void slow(NodeId node) {
-        long now = System.nanoTime();
-        slowSince.values().removeIf(since -> now - since > SLOW_NANOS);
-        slowSince.put(node, now);
-    }
-
-    private Result.Capabilities asOfLate(Result.Capabilities node) {
-        Long since = slowSince.get(node.node());
-        if (since == null) {
-            return node;
-        }
-        if (System.nanoTime() - since > SLOW_NANOS) {
-            slowSince.remove(node.node());
-            return node;
-        }
-        return node.withSpeeds(node.speeds().stream()
-                .map(speed -> new Result.Speed(
-                        speed.weights(),
-                        Math.max(1, speed.bytesPerSecond() / Pace.TIMES_SLOWER),
-                        Math.max(1, speed.mayReach() / Pace.TIMES_SLOWER)))
-                .toList());
-    }
-
     /**
      * @param unfit as {@link Member#unfit}
      * @param holdsExperts whether it has no memory for spare layers
@@ -493,8 +476,10 @@ public final class PlacementService {
     }
 
     private static List<PlacementPlanner.Candidate> candidates(
-            ServedModel model, List<LayerWeights.Part> parts, Collection<Result.Capabilities> nodes) {
-        Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, nodes);
+            ServedModel model,
+            List<LayerWeights.Part> parts,
+            Collection<Result.Capabilities> nodes,
+            Map<NodeId, LikeSpeeds.Settled> speeds) {
         return nodes.stream()
                 .map(node -> {
                     LikeSpeeds.Settled speed = speeds.get(node.node());
@@ -538,11 +523,15 @@ public final class PlacementService {
         return held;
     }
 
-    /** How fast each node is taken to be with this model's weights; empty if none has told. */
-    public static Map<NodeId, LikeSpeeds.Settled> speeds(ServedModel model, Collection<Result.Capabilities> nodes) {
-        return LikeSpeeds.of(nodes.stream()
-                .map(node -> new LikeSpeeds.Told(node.node(), kindOf(node), measured(model, node)))
-                .toList());
+    /** Enters the nodes' latest probes into the table, and returns {@link NodeSpeeds#lone}. */
+    public Map<NodeId, LikeSpeeds.Settled> speeds(ServedModel model, Collection<Result.Capabilities> nodes) {
+        NodeSpeeds table = table();
+        table.probed(
+                nodes.stream()
+                        .map(node -> new LikeSpeeds.Told(node.node(), kindOf(node), measured(model, node)))
+                        .toList(),
+                System.nanoTime());
+        return table.lone();
     }
 
     /** As {@link LikeSpeeds.Told#kind}. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -25,11 +26,17 @@ public final class PrefillNodeFinder {
     private final ServedModel model;
     private final Profile profile;
     private final KvCacheTypeSelector choice;
+    private final Supplier<Map<NodeId, LikeSpeeds.Settled>> loneSpeeds;
     private final CacheShape cache;
     private final Set<Integer> bound;
 
-    public PrefillNodeFinder(ServedModel model, Profile profile, KvCacheTypeSelector choice) {
+    public PrefillNodeFinder(
+            ServedModel model,
+            Profile profile,
+            KvCacheTypeSelector choice,
+            Supplier<Map<NodeId, LikeSpeeds.Settled>> loneSpeeds) {
         this.choice = choice;
+        this.loneSpeeds = loneSpeeds;
         this.model = model;
         this.profile = profile;
         cache = model.layout().cache(model.config().allLayers(), CacheType.F16);
@@ -50,7 +57,7 @@ public final class PrefillNodeFinder {
 
     /** A machine on battery or in use prefills only where it is a stage anyway. */
     public LayerHolders among(Collection<Result.Capabilities> nodes, Pipeline answering) {
-        Map<NodeId, LikeSpeeds.Settled> speeds = PlacementService.speeds(model, nodes);
+        Map<NodeId, LikeSpeeds.Settled> speeds = loneSpeeds.get();
         var holders = new ArrayList<LayerHolders.Holder>();
         for (Result.Capabilities node : nodes) {
             boolean answers = answering.runsOn(node.node());

@@ -86,7 +86,7 @@ class TensorParallelPlanInputsTest {
         Stream.of(keys).forEach(reader::set);
         var layout = new TensorParallelPlanning.Layout(
                 model, model.shardRanges(), List.of(nodes.getFirst().node()), 1);
-        var lessons = new TensorParallelPlanInputs.Lessons(busy, Map.of(), Map.of(), older, 8);
+        var lessons = new TensorParallelPlanInputs.Lessons(busy, Map.of(), Map.of(), older, Map.of(), 8);
         return new TensorParallelPlanInputs(
                         reader.read(),
                         ContextMemory.of(model.layout(), CacheFormat.F16),
