@@ -701,3 +701,97 @@ family(
         rotary_emb_scale_base=None,
     ),
 )
+family(
+    "modern-bert",
+    "modernbert",
+    dict(num_hidden_layers=4, hidden_size=64, num_key_value_heads=4, local_attention=128, cls_token_id=257, sep_token_id=257),
+    dict(local_attention=112),
+    embeds=True,
+    published=dict(global_attn_every_n_layers=3, layer_norm_eps=1e-5),
+)
+FAMILIES["modern-bert-silu"] = replace(
+    FAMILIES["modern-bert"], settings=FAMILIES["modern-bert"].settings | dict(hidden_activation="silu")
+)
+
+family("glm4", "glm4", TWO | dict(head_dim=64) | rope(1e4, partial_rotary_factor=0.5), rope(1e5, partial_rotary_factor=0.5))
+family(
+    "cohere2",
+    "cohere2",
+    WIDE | dict(num_hidden_layers=4, sliding_window=128, logit_scale=0.25) | rope(5e4),
+    dict(sliding_window=127),
+    gains={"model.norm": 4},
+    published=dict(rotary_pct=1.0),
+)
+EXAONE = TWO | dict(num_hidden_layers=4, head_dim=64) | llama3(1e6, 16.0)
+family("exaone4", "exaone4", EXAONE | dict(sliding_window=128, sliding_window_pattern=4), dict(sliding_window=127))
+family("exaone4-small", "exaone4", EXAONE | dict(sliding_window=None, layer_types=[F] * 4), rope(1e6))
+family("ernie45", "ernie4_5", TWO | dict(head_dim=64) | rope(5e5), rope(1e5))
+family(
+    "ernie45-moe",
+    "ernie4_5_moe",
+    WIDE | dict(num_hidden_layers=3, moe_num_experts=8, moe_k=3, moe_intermediate_size=24, moe_num_shared_experts=2),
+    dict(moe_k=2),
+)
+family(
+    "hunyuan-dense",
+    "hunyuan_v1_dense",
+    TWO | dict(head_dim=64, max_position_embeddings=262144) | rope(1e4, "dynamic", alpha=1000.0, factor=1.0),
+    rope(1e4),
+)
+family("seed-oss", "seed_oss", TWO | dict(head_dim=64) | rope(1e7), rope(1e6))
+family(
+    "phi2",
+    "phi",
+    WIDE | dict(hidden_size=80, intermediate_size=320, num_key_value_heads=4) | rope(1e4, partial_rotary_factor=0.4),
+    rope(1e4, partial_rotary_factor=0.2),
+)
+LFM3 = dict(num_hidden_layers=5, head_dim=64, layer_types=["conv", F, "conv", S, "conv"], sliding_window=128)
+family("lfm3", "lfm3", LFM3, dict(sliding_window=127))
+family("lfm3-plain", "lfm3", LFM3 | dict(use_sandwich_norm=False, use_attention_gate=False), dict(sliding_window=127))
+family(
+    "flint",
+    "flint",
+    EXPERTS | dict(num_hidden_layers=5, head_dim=32, sliding_window=129, shared_expert_intermediate_size=32),
+    dict(sliding_window=128),
+    published=dict(no_rope_layer_indices=[0, 1, 4], router_expert_bias=False, scoring_func="sigmoid"),
+)
+
+# The thresholds and caps are so low that about half of the values reach them.
+INKLING = dict(
+    unpadded_vocab_size=288,
+    vocab_size=320,
+    num_hidden_layers=5,
+    layer_types=["hybrid_sliding", "hybrid"] * 2 + ["hybrid_sliding"],
+    n_layers_per_attn_res_block=2,
+    head_dim=32,
+    swa_head_dim=16,
+    swa_num_attention_heads=6,
+    swa_num_key_value_heads=3,
+    sliding_window_size=128,
+    rel_extent=200,
+    d_rel=8,
+    log_scaling_n_floor=256,
+    qk_l2_clip_threshold=5.0,
+    rel_l2_clip_threshold=3.0,
+    mlp_gate_softcap=1.5,
+    mlp_up_softcap=2.5,
+    intermediate_size=16,
+    moe_intermediate_size=16,
+    n_routed_experts=8,
+    num_experts_per_tok=3,
+    route_scale=2.0,
+)
+INKLING_GAINS = {"query": 6, "norm.scale": 5, "bias.proj": 4}
+family("inkling2", "inkling2_text", INKLING, dict(log_scaling_alpha=0.0), gains=INKLING_GAINS)
+family(
+    "inkling2-mini",
+    "inkling2_loop_text",
+    INKLING
+    | dict(
+        num_hidden_layers=8,
+        layer_types=["hybrid_sliding", "hybrid"] * 4,
+        loop_config=dict(core_start=2, core_end=6, num_passes=3, gate_rank=8, is_varloop=False),
+    ),
+    dict(loop_config=dict(core_start=2, core_end=6, num_passes=2, gate_rank=8, is_varloop=False)),
+    gains=INKLING_GAINS,
+)

@@ -1,9 +1,11 @@
 """Writes a tiny model of each family, and what transformers computes with it: python make.py CONVERTER FOLDER [NAME ...]
 
-CONVERTER is the folder of llama.cpp's convert_hf_to_gguf.py, which writes the GGUF files, as it does the published ones.
+CONVERTER is the folder of llama.cpp's convert_hf_to_gguf.py, which writes the GGUF files, as it does the published ones. Each
+checkpoint stays beside its file. What FOLDER has from the same scripts is not made again.
 """
 
 import copy
+import fcntl
 import importlib
 import json
 import logging
@@ -136,9 +138,9 @@ def save(folder, family, model, tokenizer):
         weights = folder / "model.safetensors"
         save_file(dict(family.as_published(*each) for each in load_file(weights).items()), weights)
     if family.embeds:
-        (folder / "pooling").mkdir()
-        (folder / "pooling/config.json").write_text(json.dumps({"pooling_mode": "mean"}))
-        (folder / "modules.json").write_text(json.dumps([{"type": "Pooling", "path": "pooling"}]))
+        (folder / "1_Pooling").mkdir()
+        (folder / "1_Pooling/config.json").write_text(json.dumps({"pooling_mode": "mean"}))
+        (folder / "modules.json").write_text(json.dumps([{"type": "sentence_transformers.models.Pooling", "path": "1_Pooling"}]))
 
 
 def make(folder, name):
@@ -153,11 +155,11 @@ def make(folder, name):
     result = (embed if family.embeds else generate)(model, control, ids)
     save(folder / name, family, model, tokenizer)
     convert(folder / name, folder / f"{name}.gguf", family)
-    shutil.rmtree(folder / name)
     return result | {"prompt": prompt, "prompt_tokens": ids, "context": family.context}
 
 
 def write(folder, name):
+    shutil.rmtree(folder / name, ignore_errors=True)
     try:
         result = make(folder, name)
     except (Exception, SystemExit):  # noqa: BLE001 (the family's own test fails with it, and the others still run)
@@ -165,7 +167,7 @@ def write(folder, name):
     (folder / f"{name}.json").write_text(json.dumps(result))
 
 
-def main(converter, folder, *names):
+def write_all(converter, folder, names):
     sys.path[:0] = [converter, f"{converter}/gguf-py"]
     logging.basicConfig(level=logging.ERROR)
     transformers.logging.disable_progress_bar()
@@ -175,7 +177,23 @@ def main(converter, folder, *names):
     importlib.import_module("transformers.modeling_utils")
     # The converter keeps state in its classes, so each family gets a process of its own.
     with multiprocessing.get_context("fork").Pool(2, maxtasksperchild=1) as pool:
-        pool.starmap(write, [(pathlib.Path(folder), name) for name in names or FAMILIES], chunksize=1)
+        pool.starmap(write, [(folder, name) for name in names], chunksize=1)
+
+
+def main(converter, place, *names):
+    folder = pathlib.Path(place)
+    folder.mkdir(parents=True, exist_ok=True)
+    scripts = "".join(path.read_text() for path in sorted(pathlib.Path(__file__).parent.glob("*.py")))
+    stamp = folder / f"{zlib.crc32((converter + scripts).encode())}.made"
+    with folder.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if names:
+            write_all(converter, folder, names)
+        elif not stamp.exists():
+            shutil.rmtree(folder)
+            folder.mkdir()
+            write_all(converter, folder, FAMILIES)
+            stamp.touch()
 
 
 if __name__ == "__main__":

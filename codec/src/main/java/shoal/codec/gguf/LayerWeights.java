@@ -1,8 +1,12 @@
 package shoal.codec.gguf;
 
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
+import java.util.function.IntUnaryOperator;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.gguf.LayerLoop;
 import shoal.codec.metainfo.ModelManifest;
 
 /** The sizes of a model's parts: in memory, and as bytes that one token reads. */
@@ -17,16 +21,17 @@ public final class LayerWeights {
      */
     public record Part(LayerRange layers, long memoryBytes, long tokenBytes) {}
 
-    /** Each layer of an unsplit model, cut as finely as it can be. @throws shoal.codec.base.MalformedException if its layers make no sense */
+    /** An unsplit model, cut as finely as it can be: into layers, except within a loop. @throws shoal.codec.base.MalformedException if its layers make no sense */
     public static List<Part> ofLayers(Gguf model) {
         var places = new TensorPlaces(model);
         int count = places.layers();
         var memory = new long[count];
         var token = new long[count];
+        IntUnaryOperator passes = LayerLoop.passesOf(model);
         for (TensorInfo tensor : model.tensors()) {
             int passedIn = places.passedIn(tensor.name());
             if (passedIn >= 0) {
-                token[passedIn] += tensor.sizeBytes();
+                token[passedIn] += tensor.sizeBytes() * passes.applyAsInt(places.layerOf(tensor.name()));
             }
             int layer = places.layerOf(tensor.name());
             if (layer >= 0) {
@@ -38,11 +43,12 @@ public final class LayerWeights {
             memory[0] += first ? places.memoryBytes(tensor) : 0;
             memory[count - 1] += last && (count > 1 || !first) ? places.memoryBytes(tensor) : 0;
         }
-        var parts = new ArrayList<Part>();
-        for (int layer = 0; layer < count; layer++) {
-            parts.add(new Part(new LayerRange(layer, layer), memory[layer], token[layer]));
-        }
-        return parts;
+        return LayerLoop.units(model).stream()
+                .map(unit -> new Part(
+                        unit,
+                        Arrays.stream(memory, unit.first(), unit.last() + 1).sum(),
+                        Arrays.stream(token, unit.first(), unit.last() + 1).sum()))
+                .toList();
     }
 
     /**
@@ -112,11 +118,14 @@ public final class LayerWeights {
         return passed(file, layers).stream().mapToLong(TensorInfo::sizeBytes).sum();
     }
 
-    /** The tensors of these layers of a model or a shard that each token passes. */
+    /** The tensors of these layers of a model or a shard that each token passes, once for each time. */
     public static List<TensorInfo> passed(Gguf file, LayerRange layers) {
         var places = new TensorPlaces(file);
+        IntUnaryOperator passes = LayerLoop.passesOf(file);
         return file.tensors().stream()
                 .filter(tensor -> layers.contains(places.passedIn(tensor.name())))
+                .flatMap(tensor ->
+                        Collections.nCopies(passes.applyAsInt(places.layerOf(tensor.name())), tensor).stream())
                 .toList();
     }
 
@@ -161,6 +170,7 @@ public final class LayerWeights {
             case 39 -> "NVFP4";
             case 40 -> "Q1_0";
             case 41 -> "Q2_0";
+            case 42 -> "F8_E4M3";
             default -> "type " + fileType;
         };
     }

@@ -6,6 +6,7 @@ import java.util.List;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.gguf.LayerLoop;
 
 /**
  * Decides which tensors go to which shard. Each shard gets consecutive layers and the tensors that all stages need,
@@ -32,14 +33,20 @@ public final class SplitPlanner {
      * @throws MalformedException if the model can't be split so, with the reason
      */
     public static SplitPlan plan(SplitSet model, Hash256 modelRoot, String modelName, long modelSize, int shardCount) {
-        Weighed weighed = weigh(model);
-        int layerCount = weighed.layerBytes.length;
-        if (shardCount < 1 || shardCount > layerCount) {
-            throw new MalformedException("shard count is " + shardCount + ", allowed 1.." + layerCount
-                    + ": the model has " + layerCount + " layers and a shard holds at least one");
+        long[] layerBytes = weigh(model);
+        List<LayerWeights.Part> units = LayerWeights.ofLayers(model.whole());
+        if (shardCount < 1 || shardCount > units.size()) {
+            throw new MalformedException("shard count is " + shardCount + ", allowed 1.." + units.size()
+                    + ": the model has " + layerBytes.length + " layers and "
+                    + (LayerLoop.of(model.whole()) instanceof LayerLoop loop ? loop : "a shard holds at least one"));
         }
-        return plan(
-                model, modelRoot, modelName, modelSize, weighed.layerBytes, balance(weighed.tokenBytes, shardCount));
+        List<LayerRange> ranges =
+                balance(units.stream().mapToLong(LayerWeights.Part::tokenBytes).toArray(), shardCount).stream()
+                        .map(run -> new LayerRange(
+                                units.get(run.first()).layers().first(),
+                                units.get(run.last()).layers().last()))
+                        .toList();
+        return plan(model, modelRoot, modelName, modelSize, layerBytes, ranges);
     }
 
     /**
@@ -51,12 +58,13 @@ public final class SplitPlanner {
     public static SplitPlan plan(
             Gguf model, Hash256 modelRoot, String modelName, long modelSize, List<LayerRange> ranges) {
         SplitSet set = SplitSet.of(List.of(model));
-        long[] layerBytes = weigh(set).layerBytes;
+        long[] layerBytes = weigh(set);
         int next = 0;
         for (LayerRange range : ranges) {
             if (range.first() != next) {
                 throw new MalformedException("a shard begins with layer " + range.first() + ", expected " + next);
             }
+            LayerLoop.requireWhole(model, range);
             next = range.last() + 1;
         }
         if (next != layerBytes.length) {
@@ -65,10 +73,8 @@ public final class SplitPlanner {
         return plan(set, modelRoot, modelName, modelSize, layerBytes, ranges);
     }
 
-    /** Bytes of tensors: those of each layer, and those that a token passes there. */
-    private record Weighed(long[] layerBytes, long[] tokenBytes) {}
-
-    private static Weighed weigh(SplitSet model) {
+    /** The bytes of each layer's tensors. */
+    private static long[] weigh(SplitSet model) {
         Gguf whole = model.whole();
         for (String key : whole.metadata().keySet()) {
             if (key.startsWith(ShardKeys.PREFIX)) {
@@ -78,15 +84,15 @@ public final class SplitPlanner {
         }
         var places = new TensorPlaces(whole);
         var layerBytes = new long[places.layers()];
-        var tokenBytes = new long[places.layers()];
+
         for (TensorInfo tensor : whole.tensors()) {
             int layer = places.passedIn(tensor.name());
             if (layer >= 0) {
-                tokenBytes[layer] += tensor.sizeBytes();
+
                 layerBytes[layer] += places.layerOf(tensor.name()) >= 0 ? tensor.sizeBytes() : 0;
             }
         }
-        return new Weighed(layerBytes, tokenBytes);
+        return layerBytes;
     }
 
     private static SplitPlan plan(

@@ -28,6 +28,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.VocabularyFile;
+import shoal.codec.internal.Internal;
 
 /** Finds from the header alone whether a model's layers can be built: every tensor's name, shape and type. */
 public final class HeaderCheck {
@@ -55,6 +56,21 @@ public final class HeaderCheck {
      */
     public static List<String> ofModel(Gguf header) {
         header.requireModel();
+        requireLayers(header);
+        Tokenizers.of(header);
+        return Stream.concat(
+                        unknownKeys(header).stream(),
+                        Architectures.pooling(header) == null ? whyNoChat(header).stream() : Stream.empty())
+                .toList();
+    }
+
+    /**
+     * As {@link #require(ModelFile)}, for a header that no file has yet.
+     *
+     * @hidden
+     */
+    @Internal
+    public static void requireLayers(Gguf header) {
         var settings = new KernelSettings("scalar", 1);
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
             Architectures.open(
@@ -63,11 +79,6 @@ public final class HeaderCheck {
                             StageSettings.of(kernels))
                     .close();
         }
-        Tokenizers.of(header);
-        return Stream.concat(
-                        unknownKeys(header).stream(),
-                        Architectures.pooling(header) == null ? whyNoChat(header).stream() : Stream.empty())
-                .toList();
     }
 
     /** A sentence that names them, if there are any. */

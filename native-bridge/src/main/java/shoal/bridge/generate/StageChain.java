@@ -10,8 +10,8 @@ import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
-import shoal.codec.base.Bounds;
 import shoal.codec.base.LayerRange;
+import shoal.codec.internal.gguf.LayerLoop;
 
 /** Runs one sequence through the stages of a {@link Perplexity.Pipeline}. It owns the stages and the sequence's memory. */
 final class StageChain implements AutoCloseable {
@@ -22,12 +22,8 @@ final class StageChain implements AutoCloseable {
     StageChain(TensorSource source, StageSettings settings, Perplexity.Pipeline pipeline) {
         Architectures.requireGenerator(source.header());
         this.pipeline = pipeline;
-        int layers = Architectures.config(source.header()).layers();
-        int count = pipeline.stages();
-        Bounds.requireRange("the number of stages", count, 1, layers);
         try {
-            for (int i = 0; i < count; i++) {
-                var range = new LayerRange(layers * i / count, layers * (i + 1) / count - 1);
+            for (LayerRange range : LayerLoop.evenCut(source.header(), pipeline.stages())) {
                 stages.add(Architectures.open(source, range, settings));
             }
         } catch (RuntimeException failure) {

@@ -20,8 +20,9 @@ import shoal.codec.gguf.TensorInfo;
 final class Mixture {
     private static final Pattern LAYER = Pattern.compile("blk\\.([0-9]{1,9})\\..*");
     private static final Pattern VALUES = Pattern.compile("attn_(v|qkv|qkv_gate|kv_b)\\.weight");
-    private static final Pattern NEVER_QUANTISED = Pattern.compile("ssm_conv1d|altup|laurel|per_layer_model_proj|"
-            + "(ffn_gate_inp|ffn_gate_tid2eid|shortconv\\.conv|indexer\\.[qk]_proj)\\.weight");
+    private static final Pattern NEVER_QUANTISED = Pattern.compile(
+            "ssm_conv1d|altup|laurel|per_layer_model_proj|\\.loop_|"
+                    + "(ffn_gate_inp|ffn_gate_tid2eid|shortconv\\.conv|indexer\\.[qk]_proj|attn_[kv]_conv|_post_conv|_clip|_res_query|attn_rel_bias)\\.weight");
     private static final int EXPERTS_OF_MIXTRAL = 8;
     private static final int LAYERS_OF_LLAMA_70B = 80;
 

@@ -4,6 +4,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorPlaces;
+import shoal.codec.internal.Internal;
 
 /**
  * A model's dimensions, from its metadata alone, so a vocabulary file has them too. They are checked against each other
@@ -49,15 +50,25 @@ public record ModelConfig(
      * @throws MalformedException naming the key, what was found and what is allowed
      */
     public static ModelConfig read(Gguf header) {
-        return read(header, false);
+        return read(header, false, false);
     }
 
     /** As {@link #read(Gguf)}, for families whose older files give only the width of all used experts together. */
     public static ModelConfig readWithSummedExperts(Gguf header) {
-        return read(header, true);
+        return read(header, true, false);
     }
 
-    private static ModelConfig read(Gguf header, boolean summedExperts) {
+    /**
+     * As {@link #read(Gguf)}, for families whose layers may differ in their heads. It counts the most.
+     *
+     * @hidden
+     */
+    @Internal
+    public static ModelConfig readWithOwnHeads(Gguf header) {
+        return read(header, false, true);
+    }
+
+    private static ModelConfig read(Gguf header, boolean summedExperts, boolean ownHeads) {
         String architecture = header.architecture();
         MetadataKeys keys = MetadataKeys.of(header);
         if (header.metadata().containsKey("prism.hadamard.version")) {
@@ -66,7 +77,9 @@ public record ModelConfig(
         }
         int layers = TensorPlaces.layerCount(header);
         int hidden = keys.bounded("embedding_length", null, 1, MAX_HIDDEN);
-        int heads = keys.bounded("attention.head_count", null, 1, MAX_HEADS);
+        int heads = ownHeads
+                ? keys.largest("attention.head_count", null, 1, MAX_HEADS)
+                : keys.bounded("attention.head_count", null, 1, MAX_HEADS);
         int kvHeads = keys.largest("attention.head_count_kv", heads, 1, heads);
         if (heads % kvHeads != 0) {
             throw new MalformedException(keys.name("attention.head_count") + " is " + heads + ", no multiple of "

@@ -119,6 +119,23 @@ public final class Weights {
         return values;
     }
 
+    /**
+     * As {@link #vector}, times a factor.
+     *
+     * @hidden
+     */
+    @Internal
+    public float[] vectorTimes(String name, int size, float factor) {
+        float[] values = new float[size];
+        source.whenHere(vectorTensor(name, List.of((long) size)), bytes -> {
+            read(name, bytes, values);
+            for (int i = 0; i < size; i++) {
+                values[i] *= factor;
+            }
+        });
+        return values;
+    }
+
     /** As {@link #vector}, for values first .. first + count - 1 of a vector of this size. */
     public float[] vectorPart(String name, int size, int first, int count) {
         float[] part = new float[count];
@@ -141,6 +158,24 @@ public final class Weights {
             for (int i = 0; transposed && i < values.length; i++) {
                 values[i % columns * rows + i / columns] = stored[i];
             }
+        });
+        return values;
+    }
+
+    /**
+     * As {@link #table}, for one of its rows.
+     *
+     * @hidden
+     */
+    @Internal
+    public float[] row(String name, int rows, int columns, int row) {
+        TensorInfo tensor = matrixTensor(name, anyShape(name, rows, columns));
+        float[] values = new float[columns];
+        source.whenHere(tensor, bytes -> {
+            float[] stored = new float[columns];
+            ScalarOperations.dequantizer(tensor.type())
+                    .dequantise(bytes.asSlice(row * tensor.type().sizeBytes(columns)), 0, columns, stored, 0);
+            read(name, MemorySegment.ofArray(stored), values);
         });
         return values;
     }

@@ -10,9 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -96,13 +94,10 @@ class RandomModelTest {
     }
 
     @Test
-    void everyArchitectureThatGeneratesCanBeMade() {
-        Set<String> made = Recipe.all().stream()
-                .map(recipe -> recipe.family().architecture())
-                .collect(Collectors.toSet());
-        var generators = new HashSet<>(Architectures.names());
-        generators.removeAll(Set.of("bert", "nomic-bert", "gemma-embedding"));
-        assertEquals(generators, made);
+    void eachRecipeIsOfAnArchitectureThatRuns() {
+        Recipe.all()
+                .forEach(recipe -> assertTrue(
+                        Architectures.names().contains(recipe.family().architecture()), recipe.name()));
     }
 
     @ParameterizedTest

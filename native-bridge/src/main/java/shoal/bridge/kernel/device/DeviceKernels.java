@@ -6,6 +6,7 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import shoal.bridge.internal.kernel.RelativeAttention;
 import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
@@ -84,6 +85,9 @@ public final class DeviceKernels implements Kernels {
     public String lacks(StageProgram program) {
         if (program.body().stream().anyMatch(op -> op instanceof ProductOp.Mixture each && each.isScaled())) {
             return "the scales of single experts";
+        }
+        if (program.body().stream().anyMatch(op -> RelativeAttention.of(op) != null)) {
+            return RelativeAttention.NAME;
         }
         return program.needsWholeTexts() ? "the operations of encoders" : "";
     }

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.RelativeAttention;
 import shoal.bridge.internal.kernel.ggml.GgmlVersion;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.Op;
@@ -43,6 +44,7 @@ final class Lowering {
             case CacheOp.Recurrence op
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
+            case CacheOp.AttendRows op when RelativeAttention.of(op) != null -> RelativeAttention.NAME;
             default -> "";
         };
     }

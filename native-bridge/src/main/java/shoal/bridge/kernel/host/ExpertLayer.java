@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.ExpertPaging;
+import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.ProductOp;
@@ -82,6 +83,17 @@ record ExpertLayer(
         scale(upScales, expert, ups, from, to);
         if (gating == null) {
             operations.map(ElementMap.SQUARED_RELU, 0, 0, gates, from, to);
+            return;
+        }
+        if (limit < 0) {
+            operations.map(ElementMap.SOFT_CAP, -limit, 0, ups, from, to);
+            for (int i = from; i < to; i++) {
+                ups[i] /= 1 + Exponential.exp(-gates[i]);
+            }
+            operations.map(ElementMap.SOFT_CAP, -limit, 0, gates, from, to);
+            for (int i = from; i < to; i++) {
+                gates[i] *= ups[i];
+            }
             return;
         }
         if (Float.isFinite(limit)) {

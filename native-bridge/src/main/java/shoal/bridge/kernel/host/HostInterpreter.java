@@ -169,7 +169,7 @@ final class HostInterpreter {
             case CacheOp.SelectBlocks op -> rowAttention.select(op, tokens);
             case CacheOp.AttendRows op -> rowAttention.attend(op, tokens);
             case CacheOp.AttendSpans op -> attend(op, tokens);
-            case Op.WholeText op -> wholeTexts.execute(op, batch);
+            case Op.WholeText op -> wholeTexts.execute(op, rows, batch);
         }
         return 1;
     }

@@ -1,5 +1,6 @@
 package shoal.bridge.kernel.host;
 
+import shoal.bridge.internal.kernel.RelativeAttention;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -121,7 +122,8 @@ final class RowAttention {
     }
 
     private void attend(CacheOp.AttendRows op, BatchRows rows, int row, int firstHead, int heads, float[] out) {
-        int keySize = op.queries().width() / op.heads();
+        RelativeAttention relative = RelativeAttention.of(op);
+        int keySize = relative == null ? op.queries().width() / op.heads() : relative.keySize();
         int valueSize = op.out().width() / op.heads();
         int kvHead = firstHead / (op.heads() / op.kvHeads());
         int query = row * op.heads() + firstHead;
@@ -130,18 +132,39 @@ final class RowAttention {
         int count = own.seen.count();
         float[] scores = own.scores(heads);
         float[] sinks = op.scores().sinks();
-        operations.scoreRows(
-                own.seen, kvHead * keySize, keySize, slots.read(op.queries()), query * keySize, heads, scores);
+        float[] queries = slots.read(op.queries());
+        int start = row * op.queries().width();
+        operations.scoreRows(own.seen, kvHead * keySize, keySize, queries, start + firstHead * keySize, heads, scores);
         for (int head = 0; head < heads; head++) {
-            softmax(
-                    scores,
-                    head * count,
-                    count,
-                    op.scores().scale(),
-                    sinks == null ? Float.NEGATIVE_INFINITY : sinks[firstHead + head]);
+            float sink = sinks == null || relative != null ? Float.NEGATIVE_INFINITY : sinks[firstHead + head];
+            if (relative != null) {
+                int states = start + op.heads() * keySize;
+                addBiases(
+                        relative,
+                        queries,
+                        states + (firstHead + head) * relative.states(),
+                        1 / op.scores().scale(),
+                        own,
+                        head);
+                sink = queries[states + op.heads() * relative.states() + firstHead + head];
+            }
+            softmax(scores, head * count, count, op.scores().scale(), sink);
         }
         operations.sumRows(
                 own.seen, op.valuesAt() + kvHead * valueSize, valueSize, scores, heads, out, query * valueSize);
+    }
+
+    /** @param factor undoes the scale that the scores are still to get */
+    private void addBiases(RelativeAttention relative, float[] states, int at, float factor, Scratch own, int head) {
+        int reach = Math.min(own.seen.count(), relative.extent());
+        float[] biases = new float[reach];
+        for (int i = 0; i < relative.states(); i++) {
+            operations.addScaled(factor * states[at + i], relative.table(), i * relative.extent(), biases, 0, reach);
+        }
+        int newest = (head + 1) * own.seen.count() - 1;
+        for (int distance = 0; distance < reach; distance++) {
+            own.scores[newest - distance] += biases[distance];
+        }
     }
 
     /** As {@link PlainLoops#softmax}, by the kernels' vector loops. */

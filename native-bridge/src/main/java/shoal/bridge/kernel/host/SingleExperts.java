@@ -1,12 +1,16 @@
 package shoal.bridge.kernel.host;
 
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import shoal.bridge.kernel.ExpertPaging;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PagedWeights;
+import shoal.bridge.kernel.PreparedWeights;
 import shoal.codec.base.Bounds;
 
 /** Computes a stage's experts one at a time for other machines, on the caller's thread and beside the stage's own batches. */
@@ -17,7 +21,13 @@ final class SingleExperts {
 
     SingleExperts(List<Op> body, HostOperations operations) {
         this.operations = operations;
-        layers = body.stream().map(ExpertLayer::of).filter(Objects::nonNull).toList();
+        // The layers of a loop come several times.
+        Set<PreparedWeights> seen = Collections.newSetFromMap(new IdentityHashMap<>());
+        layers = body.stream()
+                .map(ExpertLayer::of)
+                .filter(Objects::nonNull)
+                .filter(layer -> seen.add(layer.down().weights()))
+                .toList();
     }
 
     /** As {@link shoal.bridge.kernel.CompiledStage#runExpert}. */

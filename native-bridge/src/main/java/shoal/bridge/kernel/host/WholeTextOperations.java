@@ -20,7 +20,7 @@ final class WholeTextOperations {
         this.pool = pool;
     }
 
-    void execute(Op.WholeText op, StageBatch batch) {
+    void execute(Op.WholeText op, int count, StageBatch batch) {
         switch (op) {
             case Op.AddPositions(PreparedWeights table, Slot values) -> addRows(table, positions(batch), values);
             case Op.AddTokenTypes(PreparedWeights table, int separator, Slot values) ->
@@ -32,7 +32,7 @@ final class WholeTextOperations {
                                 buffers[attention.queries().index()].values(),
                                 buffers[attention.out().index()].overwrite(batch.tokenCount()))
                         .attend(batch, pool);
-            case Op.ErfGelu(Slot values) -> gelu(buffers[values.index()].change(), batch.tokenCount() * values.width());
+            case Op.ErfGelu(Slot values) -> gelu(buffers[values.index()].change(), count * values.width());
             case Op.Pool(Slot values, int rows) -> average(values, rows, batch);
         }
     }

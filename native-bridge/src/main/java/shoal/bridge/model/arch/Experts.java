@@ -12,6 +12,7 @@ import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
+import shoal.codec.gguf.TensorInfo;
 
 /** The feed-forward blocks of mixtures of experts. They read a layer's input and write its delta. */
 final class Experts {
@@ -66,7 +67,12 @@ final class Experts {
     }
 
     static int sharedWidth(Layer layer) {
-        return layer.config.feedForward() * layer.metadata.bounded("expert_shared_count", 0, 0, 64);
+        int counted = layer.config.feedForward() * layer.metadata.bounded("expert_shared_count", 0, 0, 64);
+        // The converter rounds Flint's count, and guesses ERNIE's width, so the matrix decides where the keys differ.
+        int stated =
+                layer.metadata.bounded("expert_shared_feed_forward_length", counted, 0, ModelConfig.MAX_FEED_FORWARD);
+        TensorInfo up = layer.weights.header().tensor(layer.tensor("ffn_up_shexp.weight"));
+        return up != null && up.elementCount() == (long) stated * layer.config.hidden() ? stated : counted;
     }
 
     /** Adds an expert that every token goes through, unless its width is 0. */
@@ -146,9 +152,19 @@ final class Experts {
 
     /** Adds a {@link ProductOp.Mixture}. */
     static Slot run(Layer layer, Slot in, Slot choices, Op.@Nullable Gating gating, float limit, Slot out) {
+        layer.add(mixture(layer, in, choices, gating, limit, 1, out));
+        return out;
+    }
+
+    /** @param upFactor multiplies the ups' products before they are limited */
+    static ProductOp.Mixture mixture(
+            Layer layer, Slot in, Slot choices, Op.@Nullable Gating gating, float limit, float upFactor, Slot out) {
         int width = layer.config.feedForward();
         boolean fused = gating != null && layer.has("ffn_gate_up_exps");
-        layer.add(new ProductOp.Mixture(
+        int experts = layer.config.experts();
+        boolean isScaledWhole = layer.weights.has(layer.tensor("ffn_gate_up_exps.scale"));
+        float[] upScales = layer.scales(isScaledWhole ? "ffn_gate_up_exps" : "ffn_up_exps", experts, upFactor);
+        return new ProductOp.Mixture(
                 in,
                 choices,
                 gating == null || fused ? null : stacked(layer, "ffn_gate_exps", width, in.width()),
@@ -159,9 +175,8 @@ final class Experts {
                 gating,
                 limit,
                 out,
-                layer.scales("ffn_gate_exps", layer.config.experts()),
-                layer.scales("ffn_up_exps", layer.config.experts())));
-        return out;
+                layer.scales(isScaledWhole ? "ffn_gate_up_exps" : "ffn_gate_exps", experts),
+                upScales);
     }
 
     private static int count(ModelConfig config) {
@@ -173,7 +188,9 @@ final class Experts {
     }
 
     private static PreparedWeights stacked(Layer layer, String name, int rows, int columns) {
-        return layer.weights.stackedMatrix(layer.tensor(name + ".weight"), layer.config.experts(), rows, columns);
+        return layer.stage.stacks.computeIfAbsent(
+                layer.tensor(name + ".weight"),
+                tensor -> layer.weights.stackedMatrix(tensor, layer.config.experts(), rows, columns));
     }
 
     private static Op.Linear biased(Layer layer, String name, int rows, int columns) {

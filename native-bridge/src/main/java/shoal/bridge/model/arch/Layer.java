@@ -208,7 +208,11 @@ final class Layer extends Scope {
      * the taps.
      */
     Slot convolve(String name, Slot in, int dilation) {
-        int part = part(name);
+        return convolve(name, part(name), in, dilation);
+    }
+
+    /** The same with the last inputs in any part. */
+    Slot convolve(String name, int part, Slot in, int dilation) {
         int taps = stage.kept.get(part).part().size() / in.width() / dilation + 1;
         Slot out = slot(name, in.width());
         add(new CacheOp.Convolve(

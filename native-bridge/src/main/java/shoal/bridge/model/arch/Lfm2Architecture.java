@@ -3,6 +3,7 @@ package shoal.bridge.model.arch;
 import static shoal.bridge.model.ModelLayout.Builder.ATTENTION;
 
 import java.util.List;
+import java.util.function.IntPredicate;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
@@ -22,6 +23,10 @@ record Lfm2Architecture(String name) implements Architecture {
 
     @Override
     public ModelLayout layout(ModelConfig config, MetadataKeys keys) {
+        return layout(config, keys, _ -> true);
+    }
+
+    static ModelLayout layout(ModelConfig config, MetadataKeys keys, IntPredicate hasWindow) {
         var layout = new ModelLayout.Builder(config);
         long taps = keys.bounded("shortconv.l_cache", null, 2, RecurrentBlock.MAX_TAPS);
         for (int layer = 0; layer < config.layers(); layer++) {
@@ -31,7 +36,11 @@ record Lfm2Architecture(String name) implements Architecture {
             } else {
                 layout.keep(
                         ATTENTION,
-                        CachePart.keysAndValues(layer, heads, config.headSize(), LayerKinds.window(keys, 0)));
+                        CachePart.keysAndValues(
+                                layer,
+                                heads,
+                                config.headSize(),
+                                hasWindow.test(layer) ? LayerKinds.window(keys, 0) : 0));
             }
         }
         return layout.build();
@@ -42,13 +51,11 @@ record Lfm2Architecture(String name) implements Architecture {
         var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
         RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
         stage.embed();
-        int hidden = config.hidden();
+
         for (Layer layer : stage.layers()) {
             layer.norm("attn_norm");
             if (LayerKinds.kvHeads(config, stage.metadata, layer.index()) == 0) {
-                List<Slot> thirds = layer.fused("shortconv.in_proj", layer.input(), hidden, hidden, hidden);
-                Slot mixed = layer.convolve(CONVOLUTION, layer.multiply(thirds.getLast(), thirds.getFirst()), 1);
-                layer.linear("shortconv.out_proj", layer.multiply(mixed, thirds.get(1)), layer.delta);
+                convolve(layer);
             } else {
                 int window = layer.useOwnHeads().window();
                 layer.project();
@@ -67,5 +74,12 @@ record Lfm2Architecture(String name) implements Architecture {
         }
         stage.head((head, x) -> head.normed(head.has("output_norm") ? "output_norm" : "token_embd_norm", x));
         return stage.build();
+    }
+
+    static void convolve(Layer layer) {
+        int hidden = layer.config.hidden();
+        List<Slot> thirds = layer.fused("shortconv.in_proj", layer.input(), hidden, hidden, hidden);
+        Slot mixed = layer.convolve(CONVOLUTION, layer.multiply(thirds.getLast(), thirds.getFirst()), 1);
+        layer.linear("shortconv.out_proj", layer.multiply(mixed, thirds.get(1)), layer.delta);
     }
 }

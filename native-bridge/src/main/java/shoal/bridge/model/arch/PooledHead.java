@@ -5,6 +5,7 @@ import java.util.Set;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.Pooling;
 import shoal.bridge.model.Weights;
 import shoal.codec.base.MalformedException;
@@ -12,7 +13,10 @@ import shoal.codec.gguf.TensorInfo;
 
 /** Ends the program of an embedding model or a reranker: pooling, then dense layers and a classifier where the file has them. */
 final class PooledHead {
+    private static final String CLASSIFIER_NORM = "cls.norm";
+
     private final StageProgram.Builder program;
+    private final MetadataKeys keys;
     private final Weights weights;
     private final Pooling pooling;
     private final Set<String> used = new HashSet<>();
@@ -21,6 +25,7 @@ final class PooledHead {
         this.program = program;
         this.weights = weights;
         this.pooling = pooling;
+        keys = MetadataKeys.of(weights.header());
     }
 
     /** Appends the head to the final states of all tokens, and returns the slot of its result. */
@@ -28,7 +33,7 @@ final class PooledHead {
         if (pooling.kind() == Pooling.Kind.MEAN) {
             program.add(new Op.Pool(states, Integer.MAX_VALUE));
         } else if (pooling.kind() == Pooling.Kind.CLS || (pooling.ranks() && !pooling.causal())) {
-            program.add(new Op.Pool(states, 1));
+            program.add(new Op.Pool(states, ranksByMean() ? Integer.MAX_VALUE : 1));
         }
         Slot result = program.slot("pooled", states.width());
         program.addHead(new Op.SelectRows(states, result));
@@ -41,12 +46,37 @@ final class PooledHead {
         if (pooling.ranks()) {
             if (weights.has("cls.weight")) {
                 result = linear("cls", result, result.width());
-                program.addHead(new Op.SoftCap(result, 1f)); // A cap of 1 is tanh.
+                result = activate(result);
             }
             result = linear("cls.output", result, pooling.width());
         }
         requireAllUsed();
         return result;
+    }
+
+    /** ModernBERT's classifier has a norm, and takes the mean unless the file says otherwise. */
+    private boolean ranksByMean() {
+        int usual = (weights.has(CLASSIFIER_NORM + ".weight") ? Pooling.Kind.MEAN : Pooling.Kind.CLS).number();
+        return pooling.ranks()
+                && keys.bounded("classifier.pooling_type", usual, Pooling.Kind.MEAN.number(), Pooling.Kind.CLS.number())
+                        == Pooling.Kind.MEAN.number();
+    }
+
+    private Slot activate(Slot values) {
+        if (!weights.has(CLASSIFIER_NORM + ".weight")) {
+            program.addHead(new Op.SoftCap(values, 1f)); // A cap of 1 is tanh.
+            return values;
+        }
+        Slot out = program.slot(CLASSIFIER_NORM, values.width());
+        used.add(CLASSIFIER_NORM + ".weight");
+        program.addHead(ModernBertArchitecture.activation(keys, "classifier.activation", values));
+        program.addHead(new Op.LayerNorm(
+                values,
+                weights.vector(CLASSIFIER_NORM + ".weight", out.width()),
+                weights.optionalVector(CLASSIFIER_NORM + ".bias", out.width()),
+                keys.positive("attention.layer_norm_epsilon", null),
+                out));
+        return out;
     }
 
     private Slot linear(String name, Slot in, int width) {

@@ -52,6 +52,12 @@ final class Ropes {
         return new RopeTable(frequencies, (float) magnitude, pairing);
     }
 
+    /** For a family whose layers with a window may have a base of their own, and whose others have no rope. */
+    static RopeTable ofWindows(ModelConfig config, Weights weights, int contextLength, RopeTable.Pairing pairing) {
+        float base = MetadataKeys.of(weights.header()).positive("rope.freq_base_swa", config.ropeBase());
+        return scaled(config, base, weights, contextLength, pairing);
+    }
+
     /** base^(-2i / dimensions), nothing else. */
     static RopeTable plain(ModelConfig config, float base, RopeTable.Pairing pairing) {
         return plain(config.ropeDimensions(), base, pairing);

@@ -113,6 +113,14 @@ class Scope {
         return weights.has(scale) && !isOther ? weights.vector(scale, count) : null;
     }
 
+    /** The same, times a factor. */
+    final float @Nullable [] scales(String name, int count, float factor) {
+        float[] stored = scales(name, count);
+        return factor == 1
+                ? stored
+                : stored == null ? filled(count, factor) : weights.vectorTimes(tensor(name + ".scale"), count, factor);
+    }
+
     /** LoRA (Hu et al. 2021): out += B · A · in · alpha / rank. */
     private void adapt(String name, int allRows, int firstRow, Slot in, Slot out) {
         String down = tensor(name + ".weight" + Overlay.LORA_A);

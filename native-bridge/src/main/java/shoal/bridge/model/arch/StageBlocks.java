@@ -1,7 +1,9 @@
 package shoal.bridge.model.arch;
 
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
@@ -59,6 +61,9 @@ final class StageBlocks extends Scope {
 
     /** The residual stream, or all of them side by side. */
     final Slot x;
+
+    /** The experts' matrices by their names, so that each pass of a loop gets the same ones. */
+    final Map<String, PreparedWeights> stacks = new HashMap<>();
 
     private final StageProgram.Builder program;
     private final Slot input;
@@ -176,7 +181,14 @@ final class StageBlocks extends Scope {
     }
 
     PreparedWeights tokenMatrix(String name) {
-        return weights.embeddings(name + ".weight", config.vocabulary(), config.hidden());
+        return weights.embeddings(name + ".weight", tokenRows(), config.hidden());
+    }
+
+    /** A file may pad its matrices beyond the tokens. */
+    private int tokenRows() {
+        return metadata.has("vocab_size_unpadded")
+                ? metadata.bounded("vocab_size", null, config.vocabulary(), ModelConfig.MAX_VOCABULARY)
+                : config.vocabulary();
     }
 
     /** BERT's embedding, if the range begins with it: the norm of the sum of token, token type and, if learned, position. */
@@ -257,13 +269,7 @@ final class StageBlocks extends Scope {
         head.add(new Op.SelectRows(rows, picked));
         Slot state = finalState.apply(head, picked);
         output = slot("logits", config.vocabulary());
-        head.product(
-                matrix,
-                config.vocabulary(),
-                0,
-                weights.optionalVector("output.bias", config.vocabulary()),
-                state,
-                output);
+        head.product(matrix, tokenRows(), 0, weights.optionalVector("output.bias", config.vocabulary()), state, output);
     }
 
     /** The head of an encoder whose layers end with a norm, if the range ends with it. */

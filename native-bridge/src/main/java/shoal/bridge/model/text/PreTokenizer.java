@@ -159,6 +159,10 @@ record PreTokenizer(List<Pattern> patterns, boolean wholeWords, boolean addsBegi
         define(plain("[\\p{P}$+<=>^~|`]+", GPT2, "[0-9][0-9][0-9]"), "falcon");
         define(plain("[\\p{P}$+<=>^~|]+", GPT2, "\\p{N}+", "[0-9][0-9][0-9]"), "default");
         define(plain(byCase(CONTRACTIONS + "?", "\\p{N}{1,3}")), "gpt-4o", "llama4", "kanana2", "minimax-m2", "talkie");
+        define(new PreTokenizer(compiled(byCase(CONTRACTIONS + "?", "\\p{N}{1,3}")), true, false), "inkling2");
+        String flintWords = byCase(CONTRACTIONS + "?", "\\p{N}")
+                .replace("\\p{N}|" + OTHERS + "[\\r\\n/]*", " ?[\\p{P}\\p{S}]+[\\r\\n]*");
+        define(plain("\\p{N}{1,3}", "[一-龥぀-ゟ゠-ヿ]+", flintWords).asPublished(false), "flint");
         define(new PreTokenizer(compiled(byCase("", "\\p{N}")), true, true), "tekken", "pixtral");
         define(new PreTokenizer(compiled(LINES), false, true, Alphabet.GEMMA), "gemma4", "granite-embed-multi-311m");
         define(new PreTokenizer(compiled(LINES), false, false, Alphabet.MARKED_SPACES), "sarvam-moe");

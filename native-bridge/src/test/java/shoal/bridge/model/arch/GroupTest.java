@@ -17,8 +17,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.bridge.Publishers;
 import shoal.bridge.SharedData;
 import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
@@ -55,10 +56,12 @@ import shoal.bridge.model.PictureRow;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
+import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.group.Deal;
 import shoal.codec.group.Serves;
+import shoal.codec.internal.gguf.LayerLoop;
 
 /** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -237,9 +240,11 @@ class GroupTest {
         }
         for (int members : sizes) {
             // Odd groups work within a pipeline.
-            int layers = Architectures.config(file.header()).layers();
-            try (var chain =
-                    new Chain(file, settings, members % 2 == 1 && layers > 1 ? new int[] {layers / 2} : new int[0])) {
+            List<LayerRange> units = LayerLoop.units(file.header());
+            int[] cuts = members % 2 == 1 && units.size() > 1
+                    ? new int[] {units.get(units.size() / 2).first()}
+                    : new int[0];
+            try (var chain = new Chain(file, settings, cuts)) {
                 List<Group> groups = chain.stages().stream()
                         .map(stage -> new Group(file, stage, settings, uneven(members)))
                         .toList();
@@ -261,7 +266,7 @@ class GroupTest {
 
     @TestFactory
     @Tag("deep")
-    Stream<DynamicTest> everyFamilyGivesTheBitsOfOneProcess() {
+    Stream<DynamicTest> everyRecipeGivesTheBitsOfOneProcess() {
         return tiny().stream()
                 .map(recipe -> DynamicTest.dynamicTest(recipe.name(), () -> {
                     try (ModelFile file = random(recipe, FileType.Q8_0)) {
@@ -270,11 +275,30 @@ class GroupTest {
                 }));
     }
 
+    @TestFactory
+    @Tag("deep")
+    @Tag("publishers")
+    Stream<DynamicTest> theOtherFamiliesDoSoToo() throws Exception {
+        return Publishers.withoutRecipes().stream()
+                .map(name -> DynamicTest.dynamicTest(name, () -> {
+                    try (ModelFile file = ModelFile.open(Publishers.gguf(name))) {
+                        compare(
+                                file,
+                                settings(),
+                                Publishers.results(name).has("embedding")
+                                        ? chain -> List.of(chain.logits(tokens(20, 1)))
+                                        : GroupTest::session,
+                                2,
+                                3);
+                    }
+                }));
+    }
+
     @Test
-    void theRecipesCoverEveryArchitectureThatGenerates() {
-        Set<String> missing = new TreeSet<>(Architectures.names());
-        tiny().forEach(recipe -> missing.remove(recipe.family().architecture()));
-        assertEquals(Set.of("bert", "gemma-embedding", "nomic-bert"), missing);
+    void eachRecipeHasATinyModel() {
+        assertEquals(
+                Set.of(Recipe.Family.values()),
+                tiny().stream().map(Recipe::family).collect(Collectors.toSet()));
     }
 
     @TestFactory

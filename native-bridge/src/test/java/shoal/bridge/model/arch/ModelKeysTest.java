@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import shoal.bridge.Publishers;
 import shoal.bridge.SharedData;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.HeaderCheck;
@@ -62,15 +63,32 @@ class ModelKeysTest {
     @Tag("deep")
     @Tag("families")
     @ParameterizedTest
-    @MethodSource("families")
+    @MethodSource("familiesWithModels")
     void whatIsListedAsReadIsRead(String family) throws IOException {
-        Path file = Recipe.all().stream()
+        assertRead(Recipe.all().stream()
                 .filter(recipe -> recipe.name().endsWith("-tiny")
                         && recipe.family().architecture().equals(family))
                 .findFirst()
                 .map(recipe -> References.made(recipe.name()))
-                .orElseGet(() -> SharedData.file("testdata/embeddings/" + family + ".gguf"));
+                .orElseGet(() -> SharedData.file("testdata/embeddings/" + family + ".gguf")));
+    }
+
+    static Stream<String> familiesWithModels() {
+        return families().stream()
+                .filter(family -> Publishers.hasRecipe(family) || family.matches("bert|nomic-bert|gemma-embedding"));
+    }
+
+    @Tag("deep")
+    @Tag("publishers")
+    @ParameterizedTest
+    @MethodSource("shoal.bridge.Publishers#withoutRecipes")
+    void soItIsInTheOtherFamilies(String name) throws IOException {
+        assertRead(Publishers.gguf(name));
+    }
+
+    private static void assertRead(Path file) throws IOException {
         Gguf header = new EditedModel(file).source().header();
+        String family = header.architecture();
         assertEquals(List.of(), ModelKeys.unknown(header));
         assertEquals(
                 List.of(),

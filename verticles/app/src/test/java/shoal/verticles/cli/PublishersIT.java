@@ -38,16 +38,16 @@ final class PublishersIT {
 
     private static final double EMBEDDING_TOLERANCE = 1e-4;
 
-    @TempDir
-    static Path models;
+    /** The tests of native-bridge share them. */
+    private static final Path MODELS = Checkout.REPOSITORY.resolve("target/publishers");
 
     @TempDir
     Path directory;
 
     @BeforeAll
-    static void make() throws Exception {
+    static void make(@TempDir Path scratch) throws Exception {
         assumeTrue(Files.isDirectory(PROGRAMS), "transformers is missing; install it with .ci/install.sh transformers");
-        Path log = models.resolve("make.log");
+        Path log = scratch.resolve("make.log");
         Process python = new ProcessBuilder(
                         PROGRAMS.resolve("bin/python").toString(),
                         "-B",
@@ -55,7 +55,7 @@ final class PublishersIT {
                                 .resolve("verticles/app/src/test/publishers/make.py")
                                 .toString(),
                         PROGRAMS.resolve("converter").toString(),
-                        models.toString())
+                        MODELS.toString())
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();
@@ -63,7 +63,7 @@ final class PublishersIT {
     }
 
     static List<String> names() throws IOException {
-        try (Stream<Path> files = Files.list(models)) {
+        try (Stream<Path> files = Files.list(MODELS)) {
             return files.map(file -> file.getFileName().toString())
                     .filter(name -> name.endsWith(".json"))
                     .map(name -> name.replace(".json", ""))
@@ -73,7 +73,7 @@ final class PublishersIT {
     }
 
     private static Gguf header(String name) throws IOException {
-        try (ModelFile file = ModelFile.open(models.resolve(name + ".gguf"))) {
+        try (ModelFile file = ModelFile.open(MODELS.resolve(name + ".gguf"))) {
             return file.header();
         }
     }
@@ -90,12 +90,12 @@ final class PublishersIT {
     @ParameterizedTest
     @MethodSource("names")
     void itsResultsAreThePublishers(String name) throws Exception {
-        JsonNode expected = Checkout.JSON.readTree(models.resolve(name + ".json"));
+        JsonNode expected = Checkout.JSON.readTree(MODELS.resolve(name + ".json"));
         assertFalse(expected.has("error"), () -> expected.get("error").asString());
         assertEquals(List.of(), ModelKeys.unknown(header(name)));
         double tolerance = expected.has("embedding") ? EMBEDDING_TOLERANCE : TOLERANCE;
         assertTrue(expected.get("control").asDouble() > 5 * tolerance, "the prompt does not try the changed setting");
-        String file = models.resolve(name + ".gguf").toString();
+        String file = MODELS.resolve(name + ".gguf").toString();
         String prompt = expected.get("prompt").asString();
         try (var testbed = Checkout.processes(directory)) {
             Computer desk = testbed.on("desk");

@@ -33,6 +33,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
+import shoal.codec.internal.gguf.LayerLoop;
 import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.internal.placement.LoadForecast;
 import shoal.codec.internal.placement.PlacementPolicy;
@@ -348,6 +349,8 @@ public final class PlacementService {
         long ownHere = own.stream().mapToLong(node -> memoryFor(model, node)).sum();
         long secret =
                 parts.privacy().parts().stream().mapToLong(parts.bytes()::get).sum();
+        long most =
+                nodes.stream().mapToLong(node -> memoryFor(model, node)).max().orElse(0);
         String why;
         if (!privateNodes.isEmpty() && own.isEmpty()) {
             why =
@@ -364,6 +367,10 @@ public final class PlacementService {
         } else if (!diskLimits.isEmpty() && here >= all) {
             why =
                     "the model is divided among several disks, and a machine with a share is off or has too little memory for it. shoal list shows them.";
+        } else if (model.loop() instanceof LayerLoop loop && parts.memory(loop.layers()) > most) {
+            why = loop + ". They need " + ByteSize.text(parts.memory(loop.layers())) + ", and the largest machine has "
+                    + ByteSize.text(most)
+                    + ". Offer more there (shoal config set memory), or take a smaller quantisation.";
         } else if (model.isUnsplit()
                 && refusal.missingBytes() > 0
                 && nodes.stream().allMatch(node -> node.pinnedShard() == null)) {

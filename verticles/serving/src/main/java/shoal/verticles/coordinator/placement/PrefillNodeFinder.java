@@ -41,10 +41,12 @@ public final class PrefillNodeFinder {
         this.profile = profile;
         cache = model.layout().cache(model.config().allLayers(), CacheType.F16);
         int layers = cache.layers();
+        Set<Integer> starts = model.starts();
         bound = IntStream.range(1, layers)
-                .filter(layer -> !model.layout()
-                        .cache(new LayerRange(layer, layers - 1), cache.type())
-                        .equals(cache.slice(layer, layers - layer)))
+                .filter(layer -> !starts.contains(layer)
+                        || !model.layout()
+                                .cache(new LayerRange(layer, layers - 1), cache.type())
+                                .equals(cache.slice(layer, layers - layer)))
                 .boxed()
                 .collect(Collectors.toSet());
     }
