@@ -69,13 +69,18 @@ final class BertHfCheckpoint implements HfCheckpoint {
         if (config.get("is_decoder").flag(false)) {
             throw config.get("is_decoder").unsupported("BERT only as an encoder");
         }
-        if (ranks
-                && config.get("num_labels")
-                                .integer(
-                                        1,
-                                        Integer.MAX_VALUE,
-                                        config.get("id2label").keys().size())
-                        != 1) {
+        if (ranks) {
+            requireOneLabel(config);
+        }
+    }
+
+    static void requireOneLabel(JsonValue config) {
+        if (config.get("num_labels")
+                        .integer(
+                                1,
+                                Integer.MAX_VALUE,
+                                config.get("id2label").keys().size())
+                != 1) {
             throw new MalformedException(
                     "this classifier has several labels, so it gives no relevance score. Use a cross-encoder with one label.");
         }

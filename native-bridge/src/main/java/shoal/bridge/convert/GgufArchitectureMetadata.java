@@ -37,6 +37,14 @@ record GgufArchitectureMetadata(String architecture, SequencedMap<String, Metada
         metadata.put(architecture + "." + key, new MetadataValue.Float32((float) value));
     }
 
+    boolean has(String key) {
+        return metadata.containsKey(architecture + "." + key);
+    }
+
+    void putFlag(String key, boolean value) {
+        metadata.put(architecture + "." + key, new MetadataValue.Bool(value));
+    }
+
     void putText(String key, String value) {
         metadata.put(architecture + "." + key, new MetadataValue.Text(value));
     }

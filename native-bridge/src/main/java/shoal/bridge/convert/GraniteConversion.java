@@ -30,7 +30,7 @@ final class GraniteConversion {
         writeFactors(keys, text);
     }
 
-    private static void writeFactors(GgufArchitectureMetadata keys, JsonValue text) {
+    static void writeFactors(GgufArchitectureMetadata keys, JsonValue text) {
         keys.putFloat("attention.scale", text.get("attention_multiplier").positive());
         keys.putFloat("embedding_scale", text.get("embedding_multiplier").positive());
         keys.putFloat("residual_scale", text.get("residual_multiplier").positive());

@@ -5,7 +5,8 @@ import java.util.SequencedMap;
 import shoal.codec.gguf.MetadataValue;
 
 /** A Hugging Face checkpoint whose small files have been read: what its GGUF file will hold. */
-sealed interface HfCheckpoint permits DecoderHfCheckpoint, BertHfCheckpoint, Qwen35HfCheckpoint, Gemma4HfCheckpoint {
+sealed interface HfCheckpoint
+        permits DecoderHfCheckpoint, BertHfCheckpoint, Qwen35HfCheckpoint, Gemma4HfCheckpoint, RenamedHfCheckpoint {
     static HfCheckpoint read(HfCheckpointFolder folder) throws IOException {
         SentenceTransformersConfig.requireComplete(folder);
         JsonValue config = folder.json(HfFileSelector.CONFIG);
@@ -15,6 +16,11 @@ sealed interface HfCheckpoint permits DecoderHfCheckpoint, BertHfCheckpoint, Qwe
         if (Gemma4HfCheckpoint.describes(config) && !SentenceTransformersConfig.pools(folder)) {
             return new Gemma4HfCheckpoint(folder, config);
         }
+        for (RenamedFamily family : RenamedFamily.all()) {
+            if (family.describes(config, SentenceTransformersConfig.pools(folder))) {
+                return new RenamedHfCheckpoint(folder, family, new RenamedSettings(family, config));
+            }
+        }
         return BertHfCheckpoint.describes(config)
                 ? new BertHfCheckpoint(folder, config)
                 : new DecoderHfCheckpoint(folder, HfConfigConverter.read(folder));
@@ -22,5 +28,5 @@ sealed interface HfCheckpoint permits DecoderHfCheckpoint, BertHfCheckpoint, Qwe
 
     SequencedMap<String, MetadataValue> metadata() throws IOException;
 
-    HfTensorMapper tensors(Safetensors stored);
+    HfTensorMapper tensors(Safetensors stored) throws IOException;
 }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.SequencedMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.arch.CheckpointFamily;
@@ -92,12 +93,19 @@ record HfConfigConverter(
                 return family;
             }
         }
-        throw new MalformedException(
-                "the model is a " + named + "; the converter supports text generators of the families "
-                        + Architectures.checkpointFamilies().stream()
-                                .map(CheckpointFamily::title)
+        throw MalformedException.listing(
+                "the model is a " + named
+                        + ", which the converter does not know. Try a GGUF release, or one of these families: ",
+                Stream.of(
+                                        Architectures.checkpointFamilies().stream()
+                                                .map(CheckpointFamily::title),
+                                        RenamedFamily.all().stream().map(RenamedFamily::title),
+                                        Stream.of("Qwen 3.5", "Gemma 4", "BERT"))
+                                .flatMap(titles -> titles)
+                                .distinct()
+                                .sorted()
                                 .collect(Collectors.joining(", "))
-                        + ", Qwen 3.5, Gemma 4, and BERT encoders. Use one of these, or try a GGUF release: Shoal runs more architectures than it converts.");
+                        + ".");
     }
 
     static void requireUnquantised(JsonValue config) {

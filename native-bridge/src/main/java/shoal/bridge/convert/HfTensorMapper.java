@@ -1,7 +1,6 @@
 package shoal.bridge.convert;
 
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.EnumMap;
@@ -11,6 +10,8 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import shoal.bridge.make.FileType;
@@ -21,8 +22,8 @@ import shoal.codec.gguf.TensorInfo;
 
 /** A checkpoint's tensors under their GGUF names and in GGUF's layout. The stored tensors must be exactly those that config.json implies. */
 final class HfTensorMapper implements ModelWriter.Source {
-    private static final String ROPE_FACTORS = "rope_freqs.weight";
-    private static final String SAME_MODEL = " Check that config.json and the weights are of the same model.";
+    static final String ROPE_FACTORS = "rope_freqs.weight";
+    static final String SAME_MODEL = " Check that config.json and the weights are of the same model.";
 
     /** Wrappers add these: the causal LM class, the multimodal class in either order, BERT's task classes, DDP, PEFT, Lightning and TRL. */
     private static final Pattern PREFIX = Pattern.compile(
@@ -36,14 +37,13 @@ final class HfTensorMapper implements ModelWriter.Source {
     private static final Pattern ADAPTER = Pattern.compile("\\.(?:lora_|ia3_l|base_layer\\.|modules_to_save\\.)");
 
     private final int headSize;
-    private final List<Float> ropeFactors;
+
     private final Map<String, Safetensors.Tensor> unclaimed = new TreeMap<>();
-    private final Map<String, Mapping> mappings = new TreeMap<>();
+    private final Map<String, TensorView> mappings = new TreeMap<>();
 
     enum Transform {
         NONE,
         INTERLEAVE_HEAD_HALVES,
-        /** llama.cpp's converter adds in half precision where the checkpoint is F16. */
         ADD_ONE,
         NEGATED_EXP
     }
@@ -51,16 +51,15 @@ final class HfTensorMapper implements ModelWriter.Source {
     /** Run i of so many values is the stored run source(i). */
     record Order(long run, LongUnaryOperator source) {}
 
-    /** @param stored of equal size, one after another */
-    private record Mapping(List<Safetensors.Tensor> stored, List<Long> shape, Transform transform, Order order) {}
-
     /**
      * @param ignored decides by a name without prefixes whether the tensor is left out
      * @param ropeFactors the values of rope_freqs.weight; empty if the model has none
      */
     HfTensorMapper(Safetensors files, Predicate<String> ignored, int headSize, List<Float> ropeFactors) {
         this.headSize = headSize;
-        this.ropeFactors = ropeFactors;
+        if (!ropeFactors.isEmpty()) {
+            mappings.put(ROPE_FACTORS, TensorView.of(ropeFactors));
+        }
         for (Safetensors.Tensor tensor : files.tensors()) {
             if (!ignored.test(bare(tensor.name()))) {
                 register(tensor);
@@ -131,11 +130,16 @@ final class HfTensorMapper implements ModelWriter.Source {
     }
 
     void claim(String to, String from, Transform transform, long... shape) {
-        Safetensors.Tensor stored = take(from, shape);
-        Order order = transform == Transform.INTERLEAVE_HEAD_HALVES
-                ? new Order(valuesOf(stored) / shape[0], row -> storedRow(row, headSize))
-                : new Order(valuesOf(stored), run -> run);
-        mappings.put(to, new Mapping(List.of(stored), stored.shape(), transform, order));
+        mappings.put(to, apply(transform, take(from, shape)));
+    }
+
+    private TensorView apply(Transform transform, TensorView stored) {
+        return switch (transform) {
+            case NONE -> stored;
+            case INTERLEAVE_HEAD_HALVES -> stored.interleaved(headSize);
+            case ADD_ONE -> stored.plusOne();
+            case NEGATED_EXP -> stored.negatedExp();
+        };
     }
 
     /** Interleaved rows 2i and 2i + 1 of a head are the stored rows i and i + headSize / 2. */
@@ -149,39 +153,61 @@ final class HfTensorMapper implements ModelWriter.Source {
 
     /** Dimensions of size 1 are dropped. */
     void claimInOrder(String to, String from, Transform transform, Order order, long... shape) {
-        List<Long> squeezed =
-                Arrays.stream(shape).filter(size -> size > 1).boxed().toList();
         mappings.put(
                 to,
-                new Mapping(List.of(take(from, shape)), squeezed.isEmpty() ? List.of(1L) : squeezed, transform, order));
+                apply(transform, take(from, shape).runs(order.run, order.source).squeezed()));
     }
 
     void claimStack(String to, List<String> from, long rows, long columns) {
         mappings.put(
                 to,
-                new Mapping(
-                        from.stream().map(name -> take(name, rows, columns)).toList(),
-                        List.of((long) from.size(), rows, columns),
-                        Transform.NONE,
-                        new Order(rows * columns, run -> run)));
+                TensorView.stack(
+                        from.stream().map(name -> take(name, rows, columns)).toList()));
     }
 
     /** Two matrices, from one with the rows of the first and then those of the second. @param experts their count for stacks of such, or empty */
     void claimHalves(List<String> to, String from, List<Long> experts, long rows, long columns) {
-        List<Long> shape =
-                Stream.concat(experts.stream(), Stream.of(rows, columns)).toList();
-        Safetensors.Tensor stored = take(
+        TensorView stored = take(
                 from,
                 Stream.concat(experts.stream(), Stream.of(2 * rows, columns))
                         .mapToLong(Long::longValue)
                         .toArray());
-        for (String name : to) {
-            int half = to.indexOf(name);
-            mappings.put(
-                    name,
-                    new Mapping(
-                            List.of(stored), shape, Transform.NONE, new Order(rows * columns, run -> 2 * run + half)));
+        to.forEach(name -> mappings.put(name, stored.half(to.indexOf(name))));
+    }
+
+    /** Hands over all that are left, by their names without prefixes. */
+    Map<String, TensorView> claimAll() {
+        var all = new TreeMap<String, TensorView>();
+        unclaimed.forEach((name, stored) -> all.put(name, TensorView.of(stored)));
+        unclaimed.clear();
+        return all;
+    }
+
+    /** Adds a tensor under its GGUF name. */
+    void put(String name, TensorView tensor) {
+        if (mappings.put(name, tensor) != null) {
+            throw new MalformedException("the weights have two tensors for " + name + "." + SAME_MODEL);
         }
+    }
+
+    /** Takes back each tensor whose GGUF name ends with a match, and gives the name before the match, the match and the tensor. */
+    void replace(String ending, Replacement replacement) {
+        Pattern pattern = Pattern.compile("((?:blk\\.\\d+\\.)?+)(" + ending + ")");
+        for (String name : List.copyOf(mappings.keySet())) {
+            Matcher match = pattern.matcher(name);
+            if (match.matches()) {
+                replacement.accept(match.group(1), match.group(2), Objects.requireNonNull(mappings.remove(name)));
+            }
+        }
+    }
+
+    interface Replacement {
+        void accept(String layer, String name, TensorView tensor);
+    }
+
+    /** The same where the tensor keeps its name. */
+    void change(String ending, UnaryOperator<TensorView> change) {
+        replace(ending, (layer, name, tensor) -> put(layer + name, change.apply(tensor)));
     }
 
     /** Leaves out the unclaimed tensors whose names have this prefix. */
@@ -193,7 +219,7 @@ final class HfTensorMapper implements ModelWriter.Source {
         return (stored.end() - stored.start()) / stored.type().blockBytes();
     }
 
-    private Safetensors.Tensor take(String from, long... shape) {
+    private TensorView take(String from, long... shape) {
         Safetensors.Tensor stored = unclaimed.remove(from);
         if (stored == null) {
             throw new MalformedException("the weights lack the tensor " + from + "." + SAME_MODEL);
@@ -203,25 +229,22 @@ final class HfTensorMapper implements ModelWriter.Source {
             throw new MalformedException("tensor " + stored.name() + " has the shape " + stored.shape()
                     + ", and config.json implies " + expected + "." + SAME_MODEL);
         }
-        return stored;
+        return TensorView.of(stored);
     }
 
     /** The GGUF tensors, all as F32. */
     List<TensorInfo> shapes() {
-        var shapes = new ArrayList<TensorInfo>();
-        mappings.forEach(
-                (name, mapping) -> shapes.add(new TensorInfo(name, mapping.shape.reversed(), GgmlType.F32, 0)));
-        if (!ropeFactors.isEmpty()) {
-            shapes.add(new TensorInfo(ROPE_FACTORS, List.of((long) ropeFactors.size()), GgmlType.F32, 0));
-        }
-        return shapes;
+        return mappings.entrySet().stream()
+                .map(each ->
+                        new TensorInfo(each.getKey(), each.getValue().shape().reversed(), GgmlType.F32, 0))
+                .toList();
     }
 
     /** The type of most stored values. The dtype in config.json is not used: fine-tunes often keep their base model's. */
     FileType precision() {
         var values = new EnumMap<GgmlType, Long>(GgmlType.class);
-        for (Mapping mapping : mappings.values()) {
-            mapping.stored.forEach(stored -> values.merge(stored.type(), valuesOf(stored), Long::sum));
+        for (TensorView mapping : mappings.values()) {
+            mapping.stored().forEach(stored -> values.merge(stored.type(), valuesOf(stored), Long::sum));
         }
         return FileType.of(Collections.max(values.entrySet(), Map.Entry.comparingByValue())
                 .getKey()
@@ -230,28 +253,6 @@ final class HfTensorMapper implements ModelWriter.Source {
 
     @Override
     public void read(String tensor, long first, int count, float[] into) throws IOException {
-        if (tensor.equals(ROPE_FACTORS)) {
-            for (int i = 0; i < count; i++) {
-                into[i] = ropeFactors.get((int) first + i);
-            }
-            return;
-        }
-        Mapping mapping = Objects.requireNonNull(mappings.get(tensor));
-        long run = mapping.order.run();
-        long each = valuesOf(mapping.stored.getFirst());
-        for (int done = 0; done < count; ) {
-            long inRun = (first + done) % run;
-            long at = mapping.order.source().applyAsLong((first + done) / run) * run + inRun;
-            int values = (int) Math.min(run - inRun, count - done);
-            mapping.stored.get((int) (at / each)).read(at % each, values, into, done);
-            done += values;
-        }
-        boolean half = mapping.stored.getFirst().type() == GgmlType.F16;
-        for (int i = 0; mapping.transform == Transform.ADD_ONE && i < count; i++) {
-            into[i] = half ? Float.float16ToFloat(Float.floatToFloat16(into[i] + 1)) : into[i] + 1;
-        }
-        for (int i = 0; mapping.transform == Transform.NEGATED_EXP && i < count; i++) {
-            into[i] = (float) -StrictMath.exp(into[i]);
-        }
+        Objects.requireNonNull(mappings.get(tensor)).reader().read(first, count, into, 0);
     }
 }

@@ -33,6 +33,14 @@ final class RopeConfig {
                 : positions;
     }
 
+    String type() {
+        return type.text("default");
+    }
+
+    double base() {
+        return base;
+    }
+
     /** The share of a head that is rotated. */
     JsonValue share() {
         return parameters.get("partial_rotary_factor").or(config.get("partial_rotary_factor"));
@@ -57,14 +65,18 @@ final class RopeConfig {
                 keys.putText("rope.scaling.type", "linear");
                 keys.putFloat("rope.scaling.factor", factor());
             }
-            case "yarn" -> writeYarn(keys);
+            case "yarn" -> {
+                if (parameters.get("mscale_all_dim").isPresent()) {
+                    throw parameters.unsupported("YaRN without truncate and mscale_all_dim");
+                }
+                writeYarn(keys);
+            }
             default -> throw type.unsupported("default, linear, dynamic, yarn and llama3");
         }
     }
 
-    private void writeYarn(GgufArchitectureMetadata keys) {
-        if (!parameters.get("truncate").flag(true)
-                || parameters.get("mscale_all_dim").isPresent()) {
+    void writeYarn(GgufArchitectureMetadata keys) {
+        if (!parameters.get("truncate").flag(true)) {
             throw parameters.unsupported("YaRN without truncate and mscale_all_dim");
         }
         keys.putText("rope.scaling.type", "yarn");

@@ -22,6 +22,9 @@ record TokenizerJsonPreprocessing(String pre, boolean nfc, boolean ignoreMerges,
     private static final String BLANKS = "|\\s+(?!\\S)|\\s+";
     private static final String GPT2 = "'s|'t|'re|'ve|'m|'ll|'d| ?\\p{L}+| ?\\p{N}+" + SYMBOLS + BLANKS;
 
+    private static final String HAN_AND_KANA = "[一-龥぀-ゟ゠-ヿ]+";
+    private static final String SIGNS = "| ?[\\p{P}\\p{S}]+[\\r\\n]*|\\s*[\\r\\n]+" + BLANKS;
+
     /** The name of each known series of splits. */
     private static final Map<List<String>, String> BYTE_LEVEL = Map.of(
             List.of(GPT2),
@@ -37,7 +40,20 @@ record TokenizerJsonPreprocessing(String pre, boolean nfc, boolean ignoreMerges,
             List.of(byCase("", DIGIT)),
             "tekken",
             List.of(byCase(CONTRACTIONS + "?", DIGIT + "{1,3}")),
-            "gpt-4o");
+            "gpt-4o",
+            List.of(
+                    DIGIT + "{1,3}",
+                    HAN_AND_KANA,
+                    "[!\"#$%&'()*+,\\-./:;<=>?@\\[\\\\\\]^_`{|}~][A-Za-z]+|[^\\r\\n\\p{L}\\p{P}\\p{S}]?[\\p{L}\\p{M}]+"
+                            + SIGNS),
+            "deepseek-v3",
+            List.of(
+                    DIGIT + "{1,3}",
+                    HAN_AND_KANA,
+                    byCase(CONTRACTIONS + "?", DIGIT).replaceFirst("\\|\\\\p\\{N}\\|.*", "") + SIGNS),
+            "flint",
+            List.of(CONTRACTIONS + "|" + LEAD + "\\p{L}+|\\p{N}{1}| ?[^\\s\\p{L}\\p{N}\\r\\n]+|\\s*[\\r\\n]+" + BLANKS),
+            "seed-coder");
 
     private static String byLetters(String digits) {
         return CONTRACTIONS + "|" + LEAD + "\\p{L}+|" + digits + SYMBOLS + "[\\r\\n]*|\\s*[\\r\\n]+" + BLANKS;
@@ -77,7 +93,8 @@ record TokenizerJsonPreprocessing(String pre, boolean nfc, boolean ignoreMerges,
             }
             String pre = BYTE_LEVEL.get(patterns(splits));
             if (pre == null) {
-                throw preTokenizer.unsupported("the pre-tokenizers of GPT-2, GPT-4o, Llama 3, Qwen, SmolLM and Tekken");
+                throw preTokenizer.unsupported(
+                        "the pre-tokenizers of DeepSeek V3, Flint, GPT-2, GPT-4o, Llama 3, Qwen, Seed, SmolLM and Tekken");
             }
             // To llama.cpp the name llama-bpe also means ignore_merges.
             return new TokenizerJsonPreprocessing(
