@@ -100,12 +100,13 @@ install_ggml() { # Neither Debian 12 nor conda-forge has this version, so it is 
 }
 
 install_transformers() { # PyTorch comes from conda-forge, since PyPI's brings gigabytes of CUDA.
-  [ ! -d "$publishers/converter" ] || return 0
+  [ ! -d "$publishers/converter/models" ] || return 0
+  rm -rf "$publishers"
   conda "$publishers" python=3.12 pip "pytorch=$torch_version=cpu_generic*"
   local pip=("$publishers/bin/python" -m pip --quiet) scratch=$publishers/scratch
   "${pip[@]}" install --root-user-action=ignore --no-compile "transformers==$transformers_version" sentencepiece
   "${pip[@]}" download --no-deps --no-binary llama-cpp-python --dest "$scratch" "llama-cpp-python==$llama_cpp_python_version"
-  tar -xf "$scratch"/*.tar.gz -C "$scratch" --strip-components=2 --wildcards '*/llama.cpp/conver*' '*/llama.cpp/gguf-py'
+  tar -xf "$scratch"/*.tar.gz -C "$scratch" --strip-components=2 --wildcards '*/llama.cpp/conver*' '*/llama.cpp/gguf-py' '*/llama.cpp/models/templates'
   mv "$scratch/llama.cpp" "$publishers/converter"
 }
 

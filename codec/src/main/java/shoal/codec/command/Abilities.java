@@ -49,12 +49,20 @@ public final class Abilities {
     @Internal
     public static final String CONTEXT_SETTING = "context:";
 
+    /**
+     * Its sampler closes a thought when the request's budget is spent.
+     *
+     * @hidden
+     */
+    @Internal
+    public static final String THINKING_BUDGET = "thinking-budget";
+
     /** It counts large embedding tables as lying on its disk. */
     public static final String TABLES = "tables";
 
     /** Those of this version. */
     public static final List<String> LISTED =
-            List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, WIDE_ADAPTERS, "Q1_0", "Q2_0", "NVFP4");
+            List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, WIDE_ADAPTERS, "Q1_0", "Q2_0", "NVFP4", THINKING_BUDGET);
 
     private Abilities() {}
 

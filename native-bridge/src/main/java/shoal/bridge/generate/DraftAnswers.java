@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.Grammar;
@@ -24,9 +25,8 @@ public final class DraftAnswers {
 
     public DraftAnswers(Sampling sampling, Tokenizer tokenizer) {
         this.tokenizer = tokenizer;
-        grammar = sampling.grammar().isEmpty()
-                ? null
-                : new GrammarMatcher(Grammar.parse(sampling.grammar(), tokenizer), tokenizer);
+        String gbnf = ThinkingBudget.without(sampling.grammar());
+        grammar = gbnf.isEmpty() ? null : new GrammarMatcher(Grammar.parse(gbnf, tokenizer), tokenizer);
     }
 
     /**

@@ -31,10 +31,12 @@ import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.vision.PictureFeed;
+import shoal.codec.base.LayerRange;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.draft.DraftPolicy;
 import shoal.codec.internal.Internal;
 import shoal.codec.internal.base.Arithmetic;
+import shoal.codec.internal.gguf.LayerLoop;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -96,12 +98,8 @@ public final class LocalGenerator implements AutoCloseable {
         }
         List<Stage> stages = new ArrayList<>();
         try {
-            for (int i = 0; i < stageCount; i++) {
-                stages.add(Architectures.open(
-                        source,
-                        new shoal.codec.base.LayerRange(
-                                config.layers() * i / stageCount, config.layers() * (i + 1) / stageCount - 1),
-                        settings));
+            for (LayerRange range : LayerLoop.evenCut(source.header(), stageCount)) {
+                stages.add(Architectures.open(source, range, settings));
             }
             return new LocalGenerator(tokenizer, stages, chunk);
         } catch (RuntimeException failure) {

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.kernel.Threads;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.text.Tokenizer;
@@ -36,10 +37,16 @@ public final class Sampler {
     private final Sampling sampling;
     private final @Nullable DryPenalty dry;
     private final @Nullable GrammarMatcher grammar;
+    private final @Nullable ThoughtCounter thoughts;
     private Threads threads = Threads.CALLER;
 
-    private Sampler(Sampling sampling, @Nullable DryPenalty dry, @Nullable GrammarMatcher grammar) {
+    private Sampler(
+            Sampling sampling,
+            @Nullable DryPenalty dry,
+            @Nullable GrammarMatcher grammar,
+            @Nullable ThoughtCounter thoughts) {
         this.sampling = sampling;
+        this.thoughts = thoughts;
         this.dry = dry;
         this.grammar = grammar;
     }
@@ -52,12 +59,14 @@ public final class Sampler {
      */
     public static Sampler of(Sampling sampling, Tokenizer tokenizer) {
         requireTokens(sampling, tokenizer);
+        String grammar = ThinkingBudget.without(sampling.grammar());
         return new Sampler(
                 sampling,
                 sampling.mirostat() == null && sampling.dry().isOn() ? new DryPenalty(sampling.dry(), tokenizer) : null,
-                sampling.grammar().isEmpty()
-                        ? null
-                        : new GrammarMatcher(Grammar.parse(sampling.grammar(), tokenizer), tokenizer));
+                grammar.isEmpty() ? null : new GrammarMatcher(Grammar.parse(grammar, tokenizer), tokenizer),
+                ThinkingBudget.in(sampling.grammar(), tokenizer) instanceof ThinkingBudget budget
+                        ? new ThoughtCounter(budget, tokenizer)
+                        : null);
     }
 
     /** @throws IllegalArgumentException if a logit bias is for a token that the vocabulary does not have */
@@ -79,7 +88,7 @@ public final class Sampler {
         if (sampling.needsVocabulary()) {
             throw new IllegalArgumentException("DRY and grammars need to know what tokens stand for");
         }
-        return new Sampler(sampling, null, null);
+        return new Sampler(sampling, null, null, null);
     }
 
     /** Lets these threads share the passes over the vocabulary, which changes no result. */
@@ -110,6 +119,9 @@ public final class Sampler {
         }
         var blocks = new LogitBlockMaxima(logits, threads);
         int best = blocks.best();
+        if (thoughts != null) {
+            thoughts.goTo(history);
+        }
         float[] changed = changed(logits, history);
         Choice choice = choose(
                 changed == logits ? blocks : new LogitBlockMaxima(changed, threads),
@@ -119,6 +131,11 @@ public final class Sampler {
                 Draw.XTC);
         if (grammar != null) {
             grammar.goTo(history.toArray(), history.promptSize());
+        }
+        int forced = thoughts == null ? ThoughtCounter.NONE : thoughts.forced();
+        if (forced != ThoughtCounter.NONE && (grammar == null || grammar.allows(forced))) {
+            choice = new Choice(forced, state);
+        } else if (grammar != null) {
             if (choice.id() < 0 || !grammar.allows(choice.id())) {
                 BitSet allowed = grammar.allowed();
                 boolean any = false;
@@ -157,8 +174,10 @@ public final class Sampler {
      * logits are needed.
      */
     public int deciding() {
-        boolean changes =
-                !sampling.logitBias().isEmpty() || sampling.penalties().isOn() || dry != null || grammar != null;
+        boolean changes = !sampling.logitBias().isEmpty()
+                || sampling.penalties().isOn()
+                || dry != null
+                || !sampling.grammar().isEmpty();
         if (changes || sampling.mirostat() != null || sampling.logprobs() > 0) {
             return 0;
         }
@@ -187,10 +206,14 @@ public final class Sampler {
     /** Returns a copy with biases and penalties applied, or the given array if there are none and no grammar. */
     private float[] changed(float[] logits, TokenHistory history) {
         boolean penalises = sampling.mirostat() == null && (sampling.penalties().isOn() || dry != null);
-        if (sampling.logitBias().isEmpty() && !penalises && grammar == null) {
+        int banned = thoughts == null ? ThoughtCounter.NONE : thoughts.banned();
+        if (sampling.logitBias().isEmpty() && !penalises && grammar == null && banned == ThoughtCounter.NONE) {
             return logits;
         }
         float[] changed = logits.clone();
+        if (banned != ThoughtCounter.NONE) {
+            changed[banned] = Float.NEGATIVE_INFINITY;
+        }
         for (Sampling.Bias bias : sampling.logitBias()) {
             if (bias.token() < changed.length) {
                 changed[bias.token()] += bias.bias();

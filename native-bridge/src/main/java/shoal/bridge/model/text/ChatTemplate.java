@@ -173,6 +173,11 @@ public final class ChatTemplate {
         }
         Map<String, @Nullable Object> variables = new HashMap<>(extra);
         variables.putIfAbsent("reasoning_strength", effort); // That is Muse's word.
+        if (Boolean.FALSE.equals(extra.get("enable_thinking"))
+                && source.contains("\"none\":")
+                && !source.contains("enable_thinking")) {
+            variables.put(EFFORT, "none"); // Inkling has no switch, but that level.
+        }
         try {
             return render(messages, tools, addGenerationPrompt, variables, now);
         } catch (TemplateException refused) {

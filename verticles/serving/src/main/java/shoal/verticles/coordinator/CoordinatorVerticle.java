@@ -171,7 +171,17 @@ public final class CoordinatorVerticle extends VerticleBase {
 
         var images = new ImageInputPipeline(environment, vertx, endpoint, profile, projectors, driver);
         bus.listen(BusAddresses.WAITING, news -> waitingReason = news.reason());
-        new RequestPreprocessor(vertx, profile, bus, driver, engine, audits, images, preset, () -> waitingReason)
+        new RequestPreprocessor(
+                        vertx,
+                        profile,
+                        bus,
+                        driver,
+                        engine,
+                        audits,
+                        images,
+                        preset,
+                        () -> waitingReason,
+                        upkeep.members()::working)
                 .start();
         new PlainPromptHandler(vertx, profile, bus, driver, engine, audits, () -> waitingReason).start(endpoint);
         prediction.answer(bus);

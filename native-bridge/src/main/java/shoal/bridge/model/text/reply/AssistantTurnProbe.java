@@ -50,7 +50,8 @@ final class AssistantTurnProbe {
                 Marker.of(thoughts.close()),
                 open.length() > MAX_MARKER ? Marker.NONE : Marker.unlessBlank(open),
                 Marker.unlessBlank(textClose()),
-                calls);
+                calls,
+                KnownReplySyntaxes.wrapping(samples.source()));
     }
 
     /** Cuts the prompt and an empty thought from the beginning of a turn. */

@@ -2,6 +2,7 @@ package shoal.bridge.model.text.reply;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -9,7 +10,10 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Detokenizer;
@@ -17,6 +21,7 @@ import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.Internal;
 
 /**
  * One model's chat format: the prompt of a conversation with tools, the grammar that a request calls for, and the
@@ -175,6 +180,58 @@ public final class ChatFormat {
                 .gbnf(start(dialect.form, prompt, from));
     }
 
+    /**
+     * The grammar with the budget for thinking that the variables set. It stays as it is if they set none, or if the reply has no thought.
+     *
+     * @hidden
+     */
+    @Internal
+    public String limitThinking(
+            String grammar,
+            List<Integer> prompt,
+            Continuation from,
+            ToolSignatures tools,
+            Map<String, ? extends @Nullable Object> variables) {
+        int tokens = ThinkingBudget.askedFor(variables);
+        Dialect dialect = dialect(!tools.isEmpty());
+        ReplySyntax form = dialect.form;
+        ReplyStart start = start(dialect, prompt, from, grammar);
+        // A template that knows no thoughts may still have a model that begins with one.
+        if (tokens < 0
+                || start == ReplyStart.IN_TEXT
+                || start == ReplyStart.NO_THOUGHT && (form.thinks() || !grammar.isEmpty())) {
+            return grammar;
+        }
+        List<Integer> open = spell(form.thoughtOpen());
+        List<List<Integer>> answers = Stream.of(form.textOpen(), form.calls().first())
+                .map(this::spell)
+                .toList();
+        int telling = IntStream.range(0, open.size())
+                .filter(at -> answers.stream()
+                                .noneMatch(answer -> Collections.indexOfSubList(answer, open.subList(0, at + 1)) == 0)
+                        && text(tokenizer, open.get(at)).chars().anyMatch(Character::isLetter))
+                .findFirst()
+                .orElse(open.size() - 1);
+        return new ThinkingBudget(
+                        tokens,
+                        start == ReplyStart.THOUGHT_OPENED || start == ReplyStart.IN_THOUGHT,
+                        form.thoughtOpen().text(),
+                        form.thoughtClose().text(),
+                        form.thoughtClose().signs(),
+                        spell(form.thoughtClose()),
+                        open.subList(0, telling + 1))
+                .before(grammar, tokenizer);
+    }
+
+    /** Without the spaces that SentencePiece puts before a text and behind each control token. */
+    private List<Integer> spell(Marker marker) {
+        return Arrays.stream(tokenizer.encode(marker.text(), false, true))
+                .filter(id -> id >= 0
+                        && (marker.text().contains(" ") || !text(tokenizer, id).equals(" ")))
+                .boxed()
+                .toList();
+    }
+
     /** @param grammar under which the reply is sampled, or the empty string */
     public ReplyDecoder decoder(
             List<Integer> prompt, Continuation from, ToolSignatures tools, List<String> stops, String grammar) {
@@ -184,10 +241,15 @@ public final class ChatFormat {
 
     ReplyParser parser(List<Integer> prompt, Continuation from, ToolSignatures tools, String grammar) {
         Dialect dialect = dialect(!tools.isEmpty());
+        String rules = ThinkingBudget.without(grammar);
+        return new ReplyParser(dialect.form, tools, start(dialect, prompt, from, rules), ParserTolerance.of(rules));
+    }
+
+    private ReplyStart start(Dialect dialect, List<Integer> prompt, Continuation from, String grammar) {
         ReplyStart start = start(dialect.form, prompt, from);
-        boolean isAnswer = start == ReplyStart.THOUGHT_OPENED && !grammar.isEmpty() && !closesThought(dialect, grammar);
-        return new ReplyParser(
-                dialect.form, tools, isAnswer ? ReplyStart.NO_THOUGHT : start, ParserTolerance.of(grammar));
+        return start == ReplyStart.THOUGHT_OPENED && !grammar.isEmpty() && !closesThought(dialect, grammar)
+                ? ReplyStart.NO_THOUGHT
+                : start;
     }
 
     /** A caller's grammar that never closes the prompt's thought describes the answer, which must not be taken for a thought. */

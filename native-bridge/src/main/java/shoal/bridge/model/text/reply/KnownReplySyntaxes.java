@@ -67,6 +67,8 @@ final class KnownReplySyntaxes {
             Map.entry(
                     "List of tools: ",
                     calls("<|tool_call_start|>[", NAME + "(", ")", ", ", "]<|tool_call_end|>", keywordArguments())),
+            // GLM 4
+            Map.entry("# 可用工具", calls("", NAME + "\n", "", "<|assistant|>", "", null)),
             // YandexGPT
             Map.entry("[TOOL_CALL_START]", calls("", "[TOOL_CALL_START]" + NAME + "\n", "", "\n", "", null)));
 
@@ -78,7 +80,23 @@ final class KnownReplySyntaxes {
     private static final List<Tags> THOUGHTS =
             List.of(THINK, new Tags("[THINK]", "[/THINK]"), new Tags("<|inner_prefix|>", "<|inner_suffix|>"));
 
+    /** Granite 3.3 asks for its tags in the system prompt, and Hunyuan cuts its own from earlier answers. */
+    private static final Map<String, Tags> WRAPPINGS = Map.of(
+            "<response></response>",
+            new Tags("<response>", "</response>"),
+            "<answer>",
+            new Tags("<answer>", "</answer>"));
+
     private KnownReplySyntaxes() {}
+
+    static @Nullable Tags wrapping(String source) {
+        return WRAPPINGS.keySet().stream()
+                .sorted()
+                .filter(source::contains)
+                .findFirst()
+                .map(WRAPPINGS::get)
+                .orElse(null);
+    }
 
     static Optional<ToolCallSyntax> calls(String source) {
         return CALLS.stream()
@@ -136,6 +154,7 @@ final class KnownReplySyntaxes {
                 end,
                 new Marker(texts),
                 end,
-                new ToolCallSyntax(new Marker(calls), Marker.of(""), Marker.NONE, Marker.of(""), null));
+                new ToolCallSyntax(new Marker(calls), Marker.of(""), Marker.NONE, Marker.of(""), null),
+                null);
     }
 }

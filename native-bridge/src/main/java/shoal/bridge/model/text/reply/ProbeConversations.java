@@ -24,6 +24,8 @@ final class ProbeConversations {
     /** With one more digit it has the nine characters that Mistral's templates demand. */
     static final String ID = "probeId0";
 
+    static final String OBSERVATION = "observation";
+
     private static final String QUESTION = "probeQuestion";
     private static final Map<String, Object> ASKED = Map.of("role", "user", "content", QUESTION);
     private static final LocalDateTime ANY_TIME = LocalDateTime.of(2025, 1, 1, 0, 0);
@@ -98,6 +100,11 @@ final class ProbeConversations {
                 afterCall ? answer("", "", List.of(Map.of(KEY, VALUE))) : answer("", VALUE, List.of());
         Map<String, Object> result = Map.of("role", "tool", "name", TOOL, "tool_call_id", ID + 0, "content", TEXT);
         return render(List.of(ASKED, answer, result), tools, true).contains(TEXT);
+    }
+
+    /** Whether results have GLM 4's role. */
+    boolean showsObservations() {
+        return source().contains("<|" + OBSERVATION + "|>") && source().contains("'" + OBSERVATION + "'");
     }
 
     /** What follows the question in a prompt. */

@@ -56,6 +56,10 @@ final class ReplyParser {
     private final boolean ownIsBare;
     private final Pattern ownLast;
     private final @Nullable LenientToolCallFinder loose;
+    private final Pattern wrappingOpen;
+    private final Pattern wrappingClose;
+    private boolean followsThought;
+    private boolean isWrapped;
     private Syntax syntax;
     private State state;
     private boolean inChannels;
@@ -87,6 +91,11 @@ final class ReplyParser {
         ownIsBare = calls.afterText().text().strip().startsWith("{");
         ownLast = Pattern.compile(GAP + Marker.unlessBlank(calls.last().text()).looseRegex());
         loose = exact || tools.isEmpty() ? null : new LenientToolCallFinder(calls, tools, in, out);
+        KnownReplySyntaxes.Tags wrapping = form.wrapping();
+        wrappingOpen = Pattern.compile(wrapping == null ? Marker.NEVER : GAP + Pattern.quote(wrapping.open()) + GAP);
+        wrappingClose = Pattern.compile(
+                wrapping == null ? Marker.NEVER : GAP + Pattern.quote(wrapping.close()) + GAP + Marker.END);
+        followsThought = start == ReplyStart.NO_THOUGHT && form.thinks();
         reader = own;
         answered = start == ReplyStart.IN_TEXT;
         state = switch (start) {
@@ -177,6 +186,9 @@ final class ReplyParser {
             return State.THOUGHT_START;
         } else if (in.take(syntax.thoughtClose)) {
             return State.BETWEEN;
+        } else if (followsThought && !answered && !isWrapped && in.take(wrappingOpen)) {
+            isWrapped = true;
+            return State.BETWEEN;
         } else if (own.begins()) {
             return reading(own);
         } else if (in.take(syntax.textOpen)) {
@@ -217,6 +229,7 @@ final class ReplyParser {
     }
 
     private State thought() {
+        followsThought = true;
         if (in.take(syntax.thoughtClose) || inChannels && in.at(HarmonyHeaderParser.TAG)) {
             return State.BETWEEN;
         }
@@ -242,7 +255,8 @@ final class ReplyParser {
                 return begin(code.inCode() ? Trial.LAST : Trial.ANNOUNCED, State.TEXT);
             }
         }
-        if (!code.inLine() && in.take(syntax.textClose)) {
+        if (!code.inLine() && in.take(syntax.textClose)
+                || isWrapped && (in.take(wrappingClose) || in.takeCutOff(wrappingClose))) {
             return State.BETWEEN;
         }
         if (in.ready()) {
@@ -305,7 +319,11 @@ final class ReplyParser {
         if (!closedThought && reader.continues()) {
             return State.CALL;
         }
-        if (in.take(ownLast) || in.takeCutOff(ownLast) || loose != null && loose.skipsClosing() || in.waits()) {
+        if (in.take(ownLast)
+                || in.takeCutOff(ownLast)
+                || isWrapped && in.take(wrappingClose)
+                || loose != null && loose.skipsClosing()
+                || in.waits()) {
             return state;
         }
         if (trial == Trial.NONE) {

@@ -7,8 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
@@ -26,6 +29,7 @@ final class ToolPrompt {
 
     private final ProbeConversations samples;
     private final ToolCallSyntax form;
+    private final ReplySyntax reply;
     private final boolean listsTools;
     private final boolean writesCalls;
     private final boolean showsResults;
@@ -39,6 +43,7 @@ final class ToolPrompt {
     ToolPrompt(ProbeConversations samples, ReplySyntax form, boolean writesCalls) {
         this.samples = samples;
         this.form = form.calls();
+        reply = form;
         this.writesCalls = writesCalls;
         listsTools = samples.listsTools();
         // A template that knows no tools may print any role, but its model has never seen the role "tool".
@@ -47,7 +52,8 @@ final class ToolPrompt {
         needsDescriptions = !samples.acceptsUndescribedTools();
         needsAlternation = !samples.acceptsTwoQuestions();
         form.markers()
-                .flatMap(marker -> TemplateOutputDiff.tags(marker.text()).stream())
+                .flatMap(marker -> marker.spellings().stream())
+                .flatMap(spelling -> TemplateOutputDiff.tags(spelling).stream())
                 .forEach(tag -> placeholders.put(tag, UUID.randomUUID().toString()));
     }
 
@@ -100,6 +106,13 @@ final class ToolPrompt {
                 ? List.of()
                 : needsDescriptions ? tools.stream().map(ToolPrompt::described).toList() : tools;
         List<?> listed = tools.isEmpty() || !samples.acceptsTools() ? null : offered;
+        if (!messages.isEmpty() && isSystem(messages.getFirst())) {
+            restoreInstructions(
+                    encoder.template(),
+                    messages.getFirst(),
+                    listed == null || listed.isEmpty() ? null : ProbeConversations.TOOLS,
+                    all);
+        }
         if (!messages.isEmpty()
                 && "assistant".equals(messages.getLast().get("role"))
                 && !text(messages.getLast()).isEmpty()) {
@@ -119,6 +132,45 @@ final class ToolPrompt {
                 this::expand);
     }
 
+    /**
+     * Some templates say how to call a tool or to think only in their own system prompt, which a client's replaces. The model then writes
+     * its calls as prose. So the sentences from such a marker on are added to the client's.
+     */
+    private void restoreInstructions(
+            ChatTemplate template,
+            Map<Object, @Nullable Object> system,
+            @Nullable List<?> tools,
+            Map<String, @Nullable Object> variables) {
+        String own = probe(template, List.of(message("user", "question")), tools, variables);
+        String replaced = probe(
+                template,
+                List.of(message("system", ProbeConversations.TEXT), message("user", "question")),
+                tools,
+                variables);
+        Stream.concat(
+                        tools == null ? Stream.empty() : form.first().signs().stream(),
+                        reply.thoughtOpen().signs().stream())
+                .filter(sign -> !replaced.isEmpty()
+                        && !replaced.contains(sign)
+                        && !text(system).contains(sign))
+                .flatMap(sign -> Pattern.compile("(?<=^|[.\\n] ?)[^.\\n<>\\s][^.\\n<>]* " + Pattern.quote(sign)
+                                + "[^\\n]*?\\.(?=\\n|<|$)")
+                        .matcher(own)
+                        .results()
+                        .limit(1))
+                .toList()
+                .forEach(sentences -> append(system, hide(sentences.group())));
+    }
+
+    private static String probe(
+            ChatTemplate template, List<?> messages, @Nullable List<?> tools, Map<String, @Nullable Object> variables) {
+        try {
+            return template.prompt(messages, tools, variables);
+        } catch (TemplateException _) {
+            return ""; // The real conversation tells the caller.
+        }
+    }
+
     private static void requireLastAnswerShown(
             ChatTemplate template, @Nullable List<?> tools, Map<String, @Nullable Object> variables) {
         List<?> probe = List.of(message("user", "question"), message("assistant", ProbeConversations.TEXT));
@@ -135,6 +187,9 @@ final class ToolPrompt {
             append(message, form.write(calls.stream().map(ToolPrompt::call).toList(), this::hide));
         }
         if (!(afterCall ? showsResults : showsLoneResults) && "tool".equals(message.get("role"))) {
+            if (samples.showsObservations()) {
+                return message(ProbeConversations.OBSERVATION, text(message));
+            }
             return message("user", "<tool_response>\n" + text(message) + "\n</tool_response>");
         }
         return message;
@@ -259,7 +314,7 @@ final class ToolPrompt {
     String hide(String markup) {
         return TemplateOutputDiff.TAG
                 .matcher(markup)
-                .replaceAll(tag -> Objects.requireNonNull(placeholders.get(tag.group())));
+                .replaceAll(tag -> Matcher.quoteReplacement(placeholders.getOrDefault(tag.group(), tag.group())));
     }
 
     private String expand(String prompt) {

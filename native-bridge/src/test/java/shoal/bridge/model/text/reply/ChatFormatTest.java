@@ -280,4 +280,81 @@ class ChatFormatTest {
                 ChatTemplate.of("{{ reasoning_strength }}")
                         .render(asked, null, true, Map.of("reasoning_effort", "low")));
     }
+
+    @Test
+    void anAnswerBehindAThoughtLosesTheTagsThatItsTemplateAsksFor() {
+        Family granite = Family.published("ibm-granite-granite-3.3-2B-Instruct");
+        List<Integer> prompt = granite.prompt(List.of());
+        for (int length : new int[] {1, 100}) {
+            assertEquals(
+                    new Reply("Add.", "Write </response> last.", List.of()),
+                    granite.parse(
+                            prompt,
+                            List.of(),
+                            "<think>Add.</think>\n<response>\nWrite </response> last.\n</response>\n",
+                            () -> length));
+            assertEquals(
+                    new Reply("Add.", "Nine", List.of()),
+                    granite.parse(prompt, List.of(), "<think>Add.</think><response>Nine</resp", () -> length, false));
+            assertEquals(
+                    "<response>9</response>",
+                    granite.parse(prompt, List.of(), "<response>9</response>", () -> length)
+                            .text());
+        }
+        Family hunyuan = Family.of(
+                "like Hunyuan",
+                "{% for m in messages %}<|turn|>{{ m.content.split('<answer>')[-1] }}</s>{% endfor %}<|turn|><think>\n\n</think>\n");
+        assertEquals(
+                "Nine.",
+                hunyuan.parse(hunyuan.prompt(List.of()), List.of(), "<answer>\nNine.\n</answer>", () -> 1)
+                        .text());
+    }
+
+    @Test
+    void aSystemPromptDoesNotDisplaceTheInstructionsForCallsAndThoughts() {
+        Family granite = Family.published("ibm-granite-granite-3.3-2B-Instruct");
+        List<?> messages = List.of(Map.of("role", "system", "content", "Be brief."), Family.ASKED);
+        List<Integer> calls = granite.format().prompt(messages, ProbeConversations.TOOLS, ToolChoice.AUTO, Map.of());
+        assertTrue(granite.text(calls).contains("Be brief.\nWhen a tool is required"), granite.text(calls));
+        assertTrue(calls.contains(granite.generated("<|tool_call|>").getFirst()));
+        String thoughts =
+                granite.text(granite.format().prompt(messages, null, ToolChoice.AUTO, Map.of("thinking", true)));
+        assertTrue(thoughts.contains("Be brief.\nWrite your thoughts between <think>"), thoughts);
+        assertTrue(granite.text(granite.format().prompt(messages, null, ToolChoice.AUTO, Map.of()))
+                .contains("Be brief.<|end_of_text|>"));
+    }
+
+    /** GLM 4 writes a tool's name where other turns have an empty line, and has a role of its own for results. */
+    @Test
+    void glm4CallsWithoutATag() {
+        Family glm = Family.of(
+                "like GLM 4",
+                "{% if tools %}<|system|># 可用工具{{ tools | tojson }}{% endif %}{% for m in messages %}{% if m.role == 'observation' %}<|observation|>{% elif m.role == 'user' %}<|user|>{% elif m.role == 'assistant' %}<|assistant|>{% else %}{% continue %}{% endif %}\n{{ m.content }}{% endfor %}<|assistant|>");
+        List<?> tools = List.of(Family.tool("add", Family.json("{'type': 'object'}"), false));
+        List<Integer> prompt = glm.prompt(tools);
+        var call = new Reply.Call("add", Map.of("a", 4));
+        assertEquals(
+                List.of(call, call),
+                glm.decode(prompt, tools, glm.generated("add\n{\"a\": 4}<|assistant|>add\n{\"a\": 4}"))
+                        .calls());
+        for (String text : List.of("add them up", "You can add\n{a} too", "add\nfour")) {
+            assertEquals(new Reply("", text, List.of()), glm.parse(prompt, tools, text, () -> 1));
+        }
+        assertTrue(glm.accepts(
+                glm.format()
+                        .grammar(
+                                prompt,
+                                Continuation.NONE,
+                                tools,
+                                new ToolChoice(ToolChoice.Mode.AUTO, null, false),
+                                null),
+                "\nNine."));
+        List<?> history = List.of(
+                Family.ASKED,
+                Family.json(
+                        "{'role': 'assistant', 'tool_calls': [{'function': {'name': 'add', 'arguments': {'a': 4}}}]}"),
+                Map.of("role", "tool", "content", "9"));
+        String shown = glm.text(glm.format().prompt(history, tools, ToolChoice.AUTO, Map.of()));
+        assertTrue(shown.endsWith("add\n{\"a\": 4}<|observation|>9<|assistant|>"), shown);
+    }
 }

@@ -52,6 +52,8 @@ record Family(String name, ChatTemplate template, Tokenizer tokenizer, ChatForma
             "<|eot|>",
             "</assistant>",
             "<｜hy_eos:opensource｜>",
+            "<|content_model_end_sampling|>",
+            "[|endofturn|]",
             "<end_of_turn>");
 
     private static final Map<String, Family> PUBLISHED = new HashMap<>();

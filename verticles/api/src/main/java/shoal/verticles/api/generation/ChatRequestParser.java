@@ -8,8 +8,11 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.Documents;
 import shoal.verticles.api.http.ApiException;
@@ -81,6 +84,26 @@ public final class ChatRequestParser {
                 .orElse(null);
     }
 
+    /** In the spellings of vLLM, Qwen, llama.cpp, Anthropic and OpenRouter. They take -1 for none. */
+    private static OptionalInt budget(ObjectNode body) {
+        return IntStream.concat(
+                        Stream.of(
+                                        "thinking_token_budget",
+                                        ThinkingBudget.VARIABLE,
+                                        "thinking_budget_tokens",
+                                        "reasoning_budget_tokens")
+                                .mapToInt(name -> budget(body, name)),
+                        IntStream.of(
+                                budget(body.path("thinking"), "budget_tokens"),
+                                budget(body.path("reasoning"), "max_tokens")))
+                .filter(tokens -> tokens >= 0)
+                .min();
+    }
+
+    private static int budget(JsonNode parent, String name) {
+        return RequestFields.whole(parent, name, -1, -1, Integer.MAX_VALUE);
+    }
+
     private static boolean isContinued(ObjectNode body, JsonNode last) {
         if (flag(body, Continuation.VARIABLE)) {
             return true;
@@ -124,6 +147,7 @@ public final class ChatRequestParser {
             variables.put("enable_thinking", thinks);
             variables.put("thinking", thinks);
         }
+        budget(body).ifPresent(tokens -> variables.put(ThinkingBudget.VARIABLE, tokens));
         if (isContinued(body, last)) {
             variables.put(Continuation.VARIABLE, true);
         }

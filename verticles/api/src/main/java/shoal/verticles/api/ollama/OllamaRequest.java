@@ -10,6 +10,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.verticles.api.generation.ChatBodyBuilder;
 import shoal.verticles.api.generation.ChatMessageNormalizer;
 import shoal.verticles.api.generation.ContentPartParser;
@@ -151,6 +152,9 @@ final class OllamaRequest {
         JsonNode think = body.path("think");
         if (think.isBoolean()) {
             json.put("reasoning_effort", think.asBoolean() ? "medium" : "none");
+        } else if (think.isNumber()) {
+            json.put("reasoning_effort", think.asInt(1) == 0 ? "none" : "medium")
+                    .set(ThinkingBudget.VARIABLE, think);
         } else if (isGiven(think)) {
             json.set("reasoning_effort", think);
         }

@@ -359,15 +359,7 @@ public final class ChatCommand implements Callable<Integer> {
 
         /** Leaves out the oldest turns until so many tokens hold the rest, or only the question is left. */
         private PicturePrompt prompt(int most) {
-            Map<String, Object> variables = settings.effort instanceof String effort
-                    ? Map.of(
-                            "reasoning_effort",
-                            effort.equals("none") ? "low" : effort,
-                            "enable_thinking",
-                            !effort.equals("none"),
-                            "thinking",
-                            !effort.equals("none"))
-                    : Map.of();
+            Map<String, Object> variables = settings.variables();
             int first = settings.system == null ? 0 : 1;
             int earlier = messages.size() - first - 1;
             for (forgotten = Math.min(forgotten, earlier); ; forgotten += 2) {
@@ -419,7 +411,8 @@ public final class ChatCommand implements Callable<Integer> {
             var request = new GenerationRequest(
                     ids.stream().mapToInt(Integer::intValue).toArray(),
                     Math.min(limit, room),
-                    chosen,
+                    chosen.withGrammar(format.limitThinking(
+                            chosen.grammar(), ids, Continuation.NONE, ToolSignatures.NONE, settings.variables())),
                     List.of(), // The decoder applies them, since it knows the answer from the thoughts.
                     drafter,
                     false);

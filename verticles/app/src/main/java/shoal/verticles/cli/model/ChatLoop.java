@@ -73,7 +73,7 @@ final class ChatLoop {
     private static final String SET = """
             /set system TEXT           what the model is told before all
             /set parameter NAME VALUE  such as temperature 0.2; /set parameter lists them
-            /set think [LEVEL]         think first: low, medium or high; /set nothink
+            /set think [LEVEL]         low, medium, high or most tokens; /set nothink
             /set format json           answer in JSON, or by a schema; /set noformat
             /set verbose               tell the speed of each reply; /set quiet
             /set wordwrap              break lines between words; /set nowordwrap
@@ -246,7 +246,10 @@ final class ChatLoop {
                         ? "This model does not think, so that changes nothing."
                         : "none".equals(settings.effort)
                                 ? "The model is asked not to think."
-                                : "The model is asked to think first.";
+                                : "The model is asked to think first"
+                                        + (settings.budget == null
+                                                ? "."
+                                                : ", for at most " + settings.budget + " tokens.");
             }
             case "format" -> {
                 settings.format(unquoted(value));

@@ -2,6 +2,7 @@ package shoal.verticles.cli.model;
 
 import java.io.File;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -13,6 +14,7 @@ import picocli.CommandLine.IParameterPreprocessor;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Suggestion;
@@ -46,6 +48,8 @@ final class ChatSettings {
     private static final Map<String, String> EFFORTS =
             Map.of("true", "medium", "false", "none", "low", "low", "medium", "medium", "high", "high", "max", "high");
 
+    private static final String TOKENS = "[0-9]{1,9}";
+
     private static final Pattern STOP_TEXT = Pattern.compile("\"(.+?)\"(?=\\s|$)|(\\S+)");
 
     @Option(names = "--system", paramLabel = "TEXT", description = "What the model is told before all.")
@@ -75,7 +79,7 @@ final class ChatSettings {
             paramLabel = "LEVEL",
             preprocessor = LevelOrNothing.class,
             description =
-                    "Whether a model that can think does so: true (also without a value), false, low, medium or high.")
+                    "Whether a model that can think does so: true (also without a value), false, low, medium, high, or the most tokens.")
     private @Nullable String thinkOption;
 
     @Option(
@@ -86,6 +90,9 @@ final class ChatSettings {
 
     /** Null to leave it to the model. */
     @Nullable String effort;
+
+    /** The most tokens of a thought; null for no limit. */
+    @Nullable Integer budget;
 
     /** The JSON schema of answers; null for any text. */
     @Nullable JsonNode schema;
@@ -103,7 +110,10 @@ final class ChatSettings {
         @Override
         @SuppressWarnings("JdkObsolete") // picocli's signature
         public boolean preprocess(Stack<String> words, CommandSpec command, ArgSpec option, Map<String, Object> info) {
-            if (!"=".equals(info.get("separator")) && (words.isEmpty() || !EFFORTS.containsKey(words.peek()))) {
+            if (!"=".equals(info.get("separator"))
+                    && (words.isEmpty()
+                            || !EFFORTS.containsKey(words.peek())
+                                    && !words.peek().matches(TOKENS))) {
                 words.push("true");
             }
             return false;
@@ -120,12 +130,32 @@ final class ChatSettings {
         }
     }
 
+    /** Templates have two names for the switch, and some know only an effort. */
+    Map<String, Object> variables() {
+        var variables = new HashMap<String, Object>();
+        if (effort != null) {
+            boolean thinks = !effort.equals("none");
+            variables.putAll(
+                    Map.of("reasoning_effort", thinks ? effort : "low", "enable_thinking", thinks, "thinking", thinks));
+        }
+        if (budget != null) {
+            variables.put(ThinkingBudget.VARIABLE, budget);
+        }
+        return variables;
+    }
+
     void think(String level) {
+        if (level.matches(TOKENS)) {
+            budget = Integer.valueOf(level);
+            effort = budget == 0 ? "none" : effort == null || effort.equals("none") ? "medium" : effort;
+            return;
+        }
         if (!(EFFORTS.get(level.toLowerCase(Locale.ROOT)) instanceof String known)) {
             throw new IllegalArgumentException(
-                    "think is '" + level + "', allowed are true, false, low, medium and high");
+                    "think is '" + level + "', allowed are true, false, low, medium, high, and a number of tokens");
         }
         effort = known;
+        budget = null;
     }
 
     void format(String typed) throws IOException {

@@ -133,6 +133,9 @@ final class SwarmConversation extends Conversation {
         if (settings.effort != null) {
             body.put("reasoning_effort", settings.effort);
         }
+        if (settings.budget != null) {
+            body.put("thinking_budget", settings.budget);
+        }
         if (settings.schema != null) {
             body.without("grammar").set("json_schema", settings.schema);
         }

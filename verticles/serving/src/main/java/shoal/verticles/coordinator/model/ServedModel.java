@@ -5,6 +5,8 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.RecommendedSampling;
@@ -38,6 +40,7 @@ import shoal.codec.gguf.SplitPlan;
 import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.VocabularyFile;
+import shoal.codec.internal.gguf.LayerLoop;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.models.ModelFacts;
@@ -167,7 +170,7 @@ public record ServedModel(
                     origin.identity(),
                     origin.name(),
                     origin.sizeWithOverlays(),
-                    Math.min(stages, config.layers()));
+                    Math.min(stages, LayerLoop.units(header).size()));
             Tokenizer tokenizer = Tokenizers.of(header);
             return new ServedModel(
                     origin.manifest(plan),
@@ -236,6 +239,16 @@ public record ServedModel(
                 kind,
                 metadataBytes,
                 file);
+    }
+
+    /** The layers with which a stage may begin. */
+    public Set<Integer> starts() {
+        return finestParts().stream().map(part -> part.layers().first()).collect(Collectors.toSet());
+    }
+
+    /** Null if it has none, or if its shards are files, which keep a loop whole anyway. */
+    public @Nullable LayerLoop loop() {
+        return whole == null ? null : LayerLoop.of(whole.header());
     }
 
     public Overlays overlays() {

@@ -35,8 +35,14 @@ record PreparedRequest(
     /** Stands for no grammar after the comment, because a comment alone is no GBNF. */
     private static final String ANY_TEXT = "root ::= .* # no grammar";
 
-    /** Blocks. @throws CommandException if the request cannot be run */
-    static PreparedRequest of(ServedModel model, JobMessage.StartGeneration job, @Nullable ImageChat pictures) {
+    /**
+     * Blocks.
+     *
+     * @param limitsThinking whether all nodes can keep a budget for thinking
+     * @throws CommandException if the request cannot be run
+     */
+    static PreparedRequest of(
+            ServedModel model, JobMessage.StartGeneration job, @Nullable ImageChat pictures, boolean limitsThinking) {
         if (job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)) {
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);
@@ -48,8 +54,22 @@ record PreparedRequest(
         JobMessage.Prompt tokens = pictures != null
                 ? new JobMessage.Prompt.Tokens(pictures.prompt().tokens())
                 : resumed != null ? new JobMessage.Prompt.Tokens(resumed.prompt()) : job.prompt();
-        return of(model, job.prompt(), model.runnable(tokens, sampling), sampling, job.stop())
+        PreparedRequest prepared = of(model, job.prompt(), model.runnable(tokens, sampling), sampling, job.stop())
                 .endingAt(job.endTokens(), model);
+        return limitsThinking
+                        && job.prompt() instanceof JobMessage.Prompt.Chat chat
+                        && model.chat() instanceof ChatFormat format
+                ? prepared.limitingThinking(format, chat)
+                : prepared;
+    }
+
+    private PreparedRequest limitingThinking(ChatFormat format, JobMessage.Prompt.Chat chat) {
+        String grammar = format.limitThinking(sampling.grammar(), prompt, from, tools, chat.variables());
+        if (!fits(grammar)) {
+            throw new CommandException(
+                    "the grammar is too long to have a budget for thinking beside it; leave one of them out");
+        }
+        return new PreparedRequest(prompt, sampling.withGrammar(grammar), from, tools, decoder);
     }
 
     private static PreparedRequest of(

@@ -14,8 +14,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.command.Abilities;
 import shoal.codec.command.CommandException;
+import shoal.codec.command.Result;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
@@ -63,6 +66,7 @@ public final class RequestPreprocessor {
     private final ImageInputPipeline pictures;
     private final ModelPreset preset;
     private final Supplier<String> waitingReason;
+    private final Supplier<Collection<Result.Capabilities>> nodes;
 
     /** By the ids of their jobs. */
     private final Map<String, Running> running = new HashMap<>();
@@ -87,7 +91,9 @@ public final class RequestPreprocessor {
             Audits audits,
             ImageInputPipeline pictures,
             ModelPreset preset,
-            Supplier<String> waitingReason) {
+            Supplier<String> waitingReason,
+            Supplier<Collection<Result.Capabilities>> nodes) {
+        this.nodes = nodes;
         this.vertx = vertx;
         this.profile = profile;
         this.bus = bus;
@@ -170,7 +176,10 @@ public final class RequestPreprocessor {
         int context = job.resumed() != null || job.prompt() instanceof JobMessage.Prompt.Journalled
                 ? model.contextLength(profile.compute().contextLength())
                 : driver.contextLength(profile);
-        return onWorker(laneOf(job.user(), job.prompt()), () -> PreparedRequest.of(model, job, chat))
+        List<JobMessage.Warning> unlimited = whyUnlimited(job);
+        return onWorker(
+                        laneOf(job.user(), job.prompt()),
+                        () -> PreparedRequest.of(model, job, chat, unlimited.isEmpty()))
                 .compose(prepared -> {
                     List<Integer> prompt = prepared.prompt();
                     JobMessage.Truncation truncation = job.truncation();
@@ -200,6 +209,7 @@ public final class RequestPreprocessor {
                             model.tokenized(prompt),
                             Stream.of(
                                             warnings,
+                                            unlimited,
                                             chat == null ? List.<JobMessage.Warning>of() : chat.warnings(),
                                             shortContext())
                                     .flatMap(List::stream)
@@ -209,6 +219,19 @@ public final class RequestPreprocessor {
                             job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
                     return submit(job, prepared, maxTokens, chat, clock, accepted);
                 });
+    }
+
+    /** An older node would think on, and an audit would take that for a lie. */
+    private List<JobMessage.Warning> whyUnlimited(JobMessage.StartGeneration job) {
+        return job.prompt() instanceof JobMessage.Prompt.Chat chat && ThinkingBudget.askedFor(chat.variables()) >= 0
+                ? nodes.get().stream()
+                        .filter(node -> !node.architectures().contains(Abilities.THINKING_BUDGET))
+                        .limit(1)
+                        .map(node ->
+                                JobMessage.Warning.ignored("the budget for thinking is not kept, since Shoal on node "
+                                        + node.node().toShortHex() + " is too old for it; update it there"))
+                        .toList()
+                : List.of();
     }
 
     /** All programs of a machine are one user, whose question must not wait behind that user's dozens of books. */
