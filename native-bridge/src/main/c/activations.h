@@ -54,7 +54,10 @@ struct cell {
     float scale;
     int32_t start;      /* what a sum of products starts from: see starting_at */
     float sum;          /* of the levels, times the scale */
-    float nought;       /* with scales that are powers of two: 1.5 * 2^23 times the scale */
+    union {
+        float nought;        /* with scales that are powers of two: 1.5 * 2^23 times the scale */
+        int32_t first_start; /* with others: the part of start that is the first half's */
+    };
 };
 
 /* What only types read whose halves have scales. All of these take powers of two, so without them it is not written. */

@@ -4,7 +4,7 @@
 
 /* Levels are multiplied as this much above their value. */
 INLINE int band_zero(int type) {
-    return !is_signed(type) ? zero_level(type) : SPLIT_SIGNS && type == MXFP4 ? 16 : SPLIT_SIGNS || UNSIGNED_WEIGHTS ? 128 : 0;
+    return !is_signed(type) ? zero_level(type) : SPLIT_SIGNS && is_fp4(type) ? 16 : SPLIT_SIGNS || UNSIGNED_WEIGHTS ? 128 : 0;
 }
 
 /* Per 128 bits: word j of each of four registers goes to register j. */
@@ -85,6 +85,22 @@ INLINE void levels_of_nibbles(int type, const uint8_t *p, __m256i out[8]) {
     }
 }
 
+/* A byte of NVFP4 has levels j and j + 8 of one half. */
+INLINE void levels_of_nvfp4(const uint8_t *p, __m256i out[8]) {
+    __m256i table = _mm256_add_epi8(_mm256_broadcastsi128_si256(table_of(NVFP4)), _mm256_set1_epi8((char)band_zero(NVFP4)));
+    __m256i blocks[4], words[4];
+#pragma GCC unroll 4
+    for (int b = 0; b < 4; b++) {
+        const uint8_t *at = p + 4 + 36 * (b / 2) + 16 * (b % 2);
+        blocks[b] = load_two(at, at + 72);
+    }
+    transpose_words(blocks, words);
+#pragma GCC unroll 8
+    for (int j = 0; j < 8; j++) {
+        out[j] = _mm256_shuffle_epi8(table, bits_of(words[j / 4 * 2 + j % 2], j / 2 % 2 * 4, 15));
+    }
+}
+
 /* Register j gets levels 4 j to 4 j + 3 of each block, plus band_zero. */
 INLINE void band_levels(int type, const uint8_t *p, __m256i out[8]) {
     switch (type) {
@@ -93,6 +109,7 @@ INLINE void band_levels(int type, const uint8_t *p, __m256i out[8]) {
         case Q5_K: nibbles_of_k(p + 48, out), nibbles_of_k(p + 64, out + 4); break;
         case Q6_K: levels_of_q6(p, out), levels_of_q6(p + 16, out + 4); break;
         case Q8_0: words_of_blocks(p + 2, 34, out), words_of_blocks(p + 18, 34, out + 4); break;
+        case NVFP4: levels_of_nvfp4(p, out); break;
         default: levels_of_nibbles(type, p, out);
     }
 #pragma GCC unroll 8

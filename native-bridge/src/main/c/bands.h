@@ -49,7 +49,7 @@ INLINE void unpack(int type, const uint8_t *p, const struct coded *c, struct unp
 
 /* Unpacks the next of a row's `left` blocks. The last strip reads on into the next row, but not from end on. Those lanes add -0. */
 INLINE void unpack_strip(int type, const uint8_t *at, const uint8_t *end, int left, const struct coded *c, struct unpacked *u) {
-    int bytes = strip_bytes(type), ragged = type_parts(type) == 1 && left < STRIP_BLOCKS;
+    int bytes = strip_bytes(type), ragged = type_parts(type) < STRIP_BLOCKS && left < STRIP_BLOCKS;
     uint8_t copy[STRIP_BLOCKS * 34];
 #pragma GCC unroll 8
     for (int line = 0; line < bytes; line += 64) {
@@ -92,14 +92,18 @@ INLINE __m256i without_bias(int type, const struct unpacked *u, const struct str
     return band_zero(type) ? _mm256_sub_epi32(sum, _mm256_madd_epi16(load32((const uint8_t *)strip->half_sums), u->bias)) : sum;
 }
 
-/* The exact products of eight blocks with one token's. MXFP4's levels are -12..12, so they fit five bits. */
-INLINE __m256i strip_products(int type, const struct unpacked *u, const struct strip *strip) {
-    int bits = type == MXFP4 ? 5 : level_bits(type);
-    __m256i x[8], sum;
+INLINE void strip_levels(const struct strip *strip, __m256i x[8]) {
 #pragma GCC unroll 8
     for (int j = 0; j < 8; j++) {
         x[j] = load32((const uint8_t *)strip->levels[j]);
     }
+}
+
+/* The exact products of eight blocks with one token's. MXFP4's levels are -12..12, so they fit five bits. */
+INLINE __m256i strip_products(int type, const struct unpacked *u, const struct strip *strip) {
+    int bits = type == MXFP4 ? 5 : level_bits(type);
+    __m256i x[8], sum;
+    strip_levels(strip, x);
     if (has_halves(type)) {
         sum = _mm256_add_epi32(sum_of_products(bits, 4, u->levels, x, u->halves),
             sum_of_products(bits, 4, u->levels + 4, x + 4, u->halves + 1));
@@ -131,17 +135,33 @@ INLINE void add_scaled(int type, const struct unpacked *u, const struct strip *s
     *to = lanes;
 }
 
+/* Adds the sums of NVFP4's halves, which are band_zero too high, to their lanes. */
+INLINE void add_halves(const struct unpacked *u, const struct strip *strip, __m256i first, __m256i second, __m256 *to) {
+    if (band_zero(NVFP4)) {
+        __m256i half_sums = load32((const uint8_t *)strip->half_sums);
+        first = _mm256_sub_epi32(first, _mm256_madd_epi16(half_sums, _mm256_set1_epi32(band_zero(NVFP4))));
+        second = _mm256_sub_epi32(second, _mm256_madd_epi16(half_sums, _mm256_set1_epi32(band_zero(NVFP4) << 16)));
+    }
+    __m256 x_scale = _mm256_loadu_ps(strip->scales);
+    __m256 lanes = _mm256_fmadd_ps(_mm256_cvtepi32_ps(first), _mm256_mul_ps(u->scale, x_scale), *to);
+    *to = _mm256_fmadd_ps(_mm256_mul_ps(_mm256_cvtepi32_ps(second), x_scale), u->constant, lanes);
+}
+
 /* Adds the products of all tokens to one side of the lanes of ROWS_TOGETHER rows from r on. */
 INLINE void pass_tokens(int type, const struct unpacked *u, const struct strip *strip, int tokens, struct band_lanes *lanes, int side,
                         int r) {
 #if I8MM
     struct pair_sums sums[MOST_BAND_TOKENS];
-    multiply_strip_pairs(1 + has_halves(type), u[0].levels, u[1].levels, strip, tokens, sums);
+    multiply_strip_pairs(1 + sums_halves(type), u[0].levels, u[1].levels, strip, tokens, sums);
 #pragma GCC unroll 1
     for (int t = 0; t < tokens; t++, strip++) {
 #pragma GCC unroll 2
         for (int k = 0; k < 2; k++) {
             __m256i sum = load32((const uint8_t *)sums[t].of[k][0]);
+            if (type == NVFP4) {
+                add_halves(u + k, strip, sum, load32((const uint8_t *)sums[t].of[k][1]), &lanes[t].of[side][r + k]);
+                continue;
+            }
             if (has_halves(type)) {
                 __m256i second = load32((const uint8_t *)sums[t].of[k][1]);
                 sum = _mm256_add_epi32(_mm256_mullo_epi32(sum, u[k].halves[0]), _mm256_mullo_epi32(second, u[k].halves[1]));
@@ -152,7 +172,14 @@ INLINE void pass_tokens(int type, const struct unpacked *u, const struct strip *
 #else
     const struct strip *end = strip + tokens;
     do {
-        add_scaled(type, u, strip, strip_products(type, u, strip), &lanes++->of[side][r]);
+        if (type == NVFP4) {
+            __m256i x[8];
+            strip_levels(strip, x);
+            add_halves(u, strip, sum_of_products(5, 4, u->levels, x, NULL), sum_of_products(5, 4, u->levels + 4, x + 4, NULL),
+                &lanes++->of[side][r]);
+        } else {
+            add_scaled(type, u, strip, strip_products(type, u, strip), &lanes++->of[side][r]);
+        }
     } while (++strip != end);
 #endif
 }

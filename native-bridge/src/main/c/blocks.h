@@ -10,7 +10,7 @@
 enum {
     F32 = 0, F16 = 1, Q4_0 = 2, Q4_1 = 3, Q5_0 = 6, Q5_1 = 7, Q8_0 = 8, Q2_K = 10, Q3_K = 11, Q4_K = 12, Q5_K = 13, Q6_K = 14,
     IQ2_XXS = 16, IQ2_XS = 17, IQ3_XXS = 18, IQ1_S = 19, IQ4_NL = 20, IQ3_S = 21, IQ2_S = 22, IQ4_XS = 23, IQ1_M = 29, BF16 = 30, MXFP4 = 39,
-    Q1_0 = 41, Q2_0 = 42
+    NVFP4 = 40, Q1_0 = 41, Q2_0 = 42, F8_E4M3 = 43
 };
 
 /* Everything here is called with a constant type, and comes down to that type's few instructions. */
@@ -22,6 +22,7 @@ INLINE int type_bytes(int type) {
         case Q5_0: return 22;
         case Q5_1: return 24;
         case Q8_0: return 34;
+        case NVFP4: return 36;
         case Q2_K: return 84;
         case Q3_K: return 110;
         case Q4_K: return 144;
@@ -40,14 +41,20 @@ INLINE int type_bytes(int type) {
     }
 }
 
+/* Bytes of a weight of the types without blocks. */
+INLINE int float_bytes(int type) { return type == F32 ? 4 : type == F8_E4M3 ? 1 : 2; }
+
 /* Blocks of 32 in a block of the type. */
-INLINE int type_parts(int type) { return type == Q1_0 ? 4 : type == Q2_0 ? 2 : type_bytes(type) > type_bytes(Q8_0) ? 8 : 1; }
+INLINE int type_parts(int type) { return type == Q1_0 ? 4 : type == Q2_0 || type == NVFP4 ? 2 : type_bytes(type) > type_bytes(Q8_0) ? 8 : 1; }
 
 /* Whether activations are scaled by powers of two for a type: those in blocks of 256. ActivationScale.java says why. */
 INLINE int takes_powers(int type) { return type_parts(type) == 8; }
 
+/* Whether levels are doubled E2M1 numbers, -12..12. */
+INLINE int is_fp4(int type) { return type == MXFP4 || type == NVFP4; }
+
 /* Whether levels are read as signed bytes; else they are 0..127 and zero_level is taken away. */
-INLINE int is_signed(int type) { return type == Q8_0 || type == IQ4_NL || type == IQ4_XS || type == MXFP4; }
+INLINE int is_signed(int type) { return type == Q8_0 || type == IQ4_NL || type == IQ4_XS || is_fp4(type); }
 
 INLINE int zero_level(int type) {
     switch (type) {
@@ -81,9 +88,12 @@ INLINE int level_bits(int type) {
 /* Whether the halves of a block each have an integer scale. */
 INLINE int has_halves(int type) { return type == Q2_K || type == Q3_K || type == Q6_K || type == IQ2_XS || type == IQ2_S || type == IQ1_M; }
 
-/* Whether a constant is added. Q2_K's has an integer factor per half. */
+/* Whether the halves of a block are summed apart. */
+INLINE int sums_halves(int type) { return has_halves(type) || type == NVFP4; }
+
+/* Whether a constant is added. Q2_K's has an integer factor per half. NVFP4's is the scale of its second half. */
 INLINE int has_constant(int type) {
-    return type == Q4_1 || type == Q5_1 || type == Q4_K || type == Q5_K || type == Q2_K;
+    return type == Q4_1 || type == Q5_1 || type == Q4_K || type == Q5_K || type == Q2_K || type == NVFP4;
 }
 
 INLINE float half_at(const uint8_t *p) {
@@ -143,8 +153,8 @@ INLINE __m256i sixteens(uint32_t bits) {
 }
 
 INLINE __m128i table_of(int type) {
-    return type == MXFP4 ? _mm_setr_epi8(0, 1, 2, 3, 4, 6, 8, 12, 0, -1, -2, -3, -4, -6, -8, -12)
-                         : _mm_setr_epi8(-127, -104, -83, -65, -49, -35, -22, -10, 1, 13, 25, 38, 53, 69, 89, 113);
+    return is_fp4(type) ? _mm_setr_epi8(0, 1, 2, 3, 4, 6, 8, 12, 0, -1, -2, -3, -4, -6, -8, -12)
+                        : _mm_setr_epi8(-127, -104, -83, -65, -49, -35, -22, -10, 1, 13, 25, 38, 53, 69, 89, 113);
 }
 
 INLINE __m256i looked_up(__m256i indices, int type) {
@@ -162,6 +172,11 @@ INLINE __m256i levels_at(int type, const uint8_t *p, int i) {
         case IQ4_NL: return looked_up(nibbles(p + 2), IQ4_NL);
         case IQ4_XS: return looked_up(nibbles(p + 8 + 16 * i), IQ4_XS);
         case MXFP4: return looked_up(nibbles(p + 1), MXFP4);
+        case NVFP4: { /* Eight bytes hold a half. */
+            __m256i low = _mm256_broadcastsi128_si256(load16(p + 4 + 16 * i)), high = _mm256_srli_epi16(low, 4);
+            __m256i both = _mm256_blend_epi32(_mm256_unpacklo_epi64(low, high), _mm256_unpackhi_epi64(low, high), 0xf0);
+            return looked_up(bits_of(both, 0, 15), NVFP4);
+        }
         case Q4_K: return bits_of(load32(p + 16 + 32 * (i / 2)), 4 * (i % 2), 15);
         case Q5_K: return _mm256_or_si256(bits_of(load32(p + 48 + 32 * (i / 2)), 4 * (i % 2), 15), bits_moved(load32(p + 16), i, 4, 16));
         case Q6_K: {

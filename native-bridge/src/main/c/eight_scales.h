@@ -66,6 +66,22 @@ INLINE __m256i fields_of(const uint8_t *p, __m256i shifts, int mask) {
     return _mm256_and_si256(_mm256_srlv_epi32(_mm256_set1_epi32((int)word_at(p)), shifts), _mm256_set1_epi32(mask));
 }
 
+/*
+ * The 16 scales of four blocks of NVFP4. A byte of E4M3, moved up by seven bits, is a half-precision number that is 256 times too small,
+ * also where it is subnormal. Levels are doubled, and NaN is read as 0.
+ */
+INLINE void eight_scales_of_nvfp4(const uint8_t *p, struct eight_scales *s) {
+#define WITH(words, i) _mm256_blend_epi32(words, load32(p + i * (36 - 4)), 1 << i)
+    __m256i bytes = WITH(WITH(WITH(load32(p), 1), 2), 3);
+#undef WITH
+    bytes = _mm256_andnot_si256(_mm256_cmpeq_epi8(bytes, _mm256_set1_epi8(0x7f)), bytes);
+    __m256i digits = _mm256_set1_epi32(0x3f803f80);
+    __m128i firsts = _mm256_castsi256_si128(_mm256_and_si256(_mm256_slli_epi16(bytes, 7), digits));
+    __m128i seconds = _mm256_castsi256_si128(_mm256_and_si256(_mm256_srli_epi16(bytes, 1), digits));
+    s->scale = _mm256_mul_ps(_mm256_cvtph_ps(firsts), _mm256_set1_ps(128));
+    s->constant = _mm256_mul_ps(_mm256_cvtph_ps(seconds), _mm256_set1_ps(128));
+}
+
 INLINE struct eight_scales eight_scales_at(int type, const uint8_t *p) {
     struct eight_scales s;
     int bytes = type_bytes(type), parts = type_parts(type);
@@ -74,6 +90,8 @@ INLINE struct eight_scales eight_scales_at(int type, const uint8_t *p) {
         if (has_constant(type)) {
             s.constant = eight_halves(p + 2, bytes);
         }
+    } else if (type == NVFP4) {
+        eight_scales_of_nvfp4(p, &s);
     } else if (type == Q4_K || type == Q5_K) {
         eight_scales_of_k(p, &s);
     } else if (type == Q6_K) {

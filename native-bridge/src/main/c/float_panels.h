@@ -1,5 +1,5 @@
 /*
- * F32, F16 and BF16 weights times many tokens, on x86. Sixteen rows are widened once, and transposed, so that vectors go along the rows.
+ * Weights without blocks times many tokens, on x86. Sixteen rows are widened once, and transposed, so that vectors go along the rows.
  * The 16 lanes of the sum's order are then added up one after the other. That gives the bits of floats.h, without its conversions in the
  * inner loop and its horizontal sums. On ARM it has not been measured.
  */
@@ -13,7 +13,7 @@ enum { FLOAT_PANEL_TOKENS = 6, FLOAT_PANEL_LEAST = 48, FLOAT_RUN = 384 };
 
 /* The vectors of a lane lie together, in the order of their columns. */
 INLINE void pack_float_run(int type, const uint8_t *const rows[16], int first, int steps, f16s *run) {
-    int size = type == F32 ? 4 : 2;
+    int size = float_bytes(type);
     for (int c = 0; c < 16 * steps; c += 16 / size) {
         f16s *to = run + c % 16 * steps + c / 16;
         i16s words[4];
@@ -22,6 +22,12 @@ INLINE void pack_float_run(int type, const uint8_t *const rows[16], int first, i
         for (int i = 0; i < 4; i++) {
             if (type == F32) {
                 to[i * steps] = f_of_bits(words[i]);
+            } else if (type == F8_E4M3) {
+#pragma GCC unroll 4
+                for (int j = 0; j < 4; j++) { /* as in halves_of_e4m3 */
+                    i16s half = i_and(i_shift_right(i_shift_left(words[i], 24 - 8 * j), 17), i_all(0xbf80));
+                    to[(4 * i + j) * steps] = f_mul(f_of_lower16(half), f_all(256));
+                }
             } else if (type == BF16) {
                 to[2 * i * steps] = f_of_bits(i_shift_left(words[i], 16));
                 to[(2 * i + 1) * steps] = f_of_bits(i_and(words[i], i_all(-65536)));
@@ -96,7 +102,7 @@ INLINE int multiply_float_panels(int type, const uint8_t *w, int rows, int colum
         for (int p = 0; p < count; p++) {
             const uint8_t *starts[16];
             for (int r = 0; r < 16; r++) {
-                starts[r] = w + (size_t)(done + 16 * p + r) * columns * (type == F32 ? 4 : 2);
+                starts[r] = w + (size_t)(done + 16 * p + r) * columns * float_bytes(type);
             }
             for (int first = 0; first < columns; first += FLOAT_RUN) {
                 pack_float_run(type, starts, first, float_steps(columns, first), panels + p * columns + first);

@@ -1,4 +1,4 @@
-/* F32, F16 and BF16 weights: column c goes to lane c mod 16, so vectors go along the columns; several rows and tokens share loads. */
+/* Weights without blocks: column c goes to lane c mod 16, so vectors go along the columns; several rows and tokens share loads. */
 #include "blocks.h"
 #ifdef __x86_64__
 #define FLOAT_PANELS
@@ -12,9 +12,17 @@ enum { FLOAT_ROWS = 4, FLOAT_TOKENS = 6, FLOAT_STREAMS = 4, FLOAT_BAND = 16 };
 enum { FLOAT_ROWS = 2, FLOAT_TOKENS = 3, FLOAT_STREAMS = 4, FLOAT_BAND = 32 };
 #endif
 
+/* 16 numbers of E4M3 as half-precision numbers that are 256 times too small; PlainTypes.java says why. */
+INLINE __m256i halves_of_e4m3(const uint8_t *p) {
+    return _mm256_and_si256(_mm256_slli_epi16(_mm256_cvtepi8_epi16(load16(p)), 7), _mm256_set1_epi32((int)0xbf80bf80));
+}
+
 #ifdef __AVX512F__
 
 INLINE f16s floats_at(int type, const uint8_t *p) {
+    if (type == F8_E4M3) {
+        return f_mul(f_of_halves16(halves_of_e4m3(p)), f_all(256));
+    }
     return type == F32 ? f_load(p) : type == F16 ? f_of_halves_at(p) : f_of_upper16(load32(p));
 }
 
@@ -40,6 +48,10 @@ INLINE void add_columns(int type, int rows, int count, const uint8_t *w, size_t 
 
 /* The lower or the upper eight of 16 weights. */
 INLINE __m256 eight_floats(int type, const uint8_t *p, int half) {
+    if (type == F8_E4M3) {
+        __m256i both = halves_of_e4m3(p);
+        return _mm256_mul_ps(_mm256_cvtph_ps(half ? _mm256_extracti128_si256(both, 1) : _mm256_castsi256_si128(both)), _mm256_set1_ps(256));
+    }
     if (type == BF16) { /* One shuffle widens and shifts: an index of 255 gives zero. */
         return _mm256_castsi256_ps(_mm256_shuffle_epi8(_mm256_broadcastsi128_si256(load16(p + 16 * half)),
             _mm256_setr_epi32(0x0100ffff, 0x0302ffff, 0x0504ffff, 0x0706ffff, 0x0908ffff, 0x0b0affff, 0x0d0cffff, 0x0f0effff)));
@@ -80,7 +92,7 @@ INLINE void add_columns(int type, int rows, int count, const uint8_t *w, size_t 
 static __attribute__((noinline)) void add_last_columns(int type, const uint8_t *w, const float *x, int rest, float *lanes) {
     uint8_t bytes[64] = {0};
     float values[16] = {0};
-    memcpy(bytes, w, (size_t)rest * (type == F32 ? 4 : 2));
+    memcpy(bytes, w, (size_t)rest * float_bytes(type));
     memcpy(values, x, (size_t)rest * sizeof(float));
     f_store(lanes, f_fma_some(floats_at(type, bytes), f_load(values), f_load(lanes), rest));
 }
@@ -88,7 +100,7 @@ static __attribute__((noinline)) void add_last_columns(int type, const uint8_t *
 /* Some rows, step rows from one to the next, times count tokens. */
 INLINE void multiply_floats_tile(int type, int rows, int count, const uint8_t *w, int step, int columns, const float *x, float *out,
                                  int out_stride) {
-    int size = type == F32 ? 4 : 2, whole = columns / 16 * 16, rest = columns % 16;
+    int size = float_bytes(type), whole = columns / 16 * 16, rest = columns % 16;
     size_t apart = (size_t)step * columns * size;
     f16s lanes[4][FLOAT_TOKENS];
 #pragma GCC unroll 4
@@ -122,7 +134,7 @@ INLINE void multiply_floats_tile(int type, int rows, int count, const uint8_t *w
 /* All rows times count tokens. The rows of a tile come from different parts of the matrix, so each is a stream of its own in memory. */
 INLINE void multiply_floats_band(int type, int together, int count, const uint8_t *w, int rows, int columns, const float *x, float *out,
                                  int out_stride) {
-    size_t row_bytes = (size_t)columns * (type == F32 ? 4 : 2);
+    size_t row_bytes = (size_t)columns * float_bytes(type);
     int part = rows / together;
     for (int r = 0; r < part; r++) {
         multiply_floats_tile(type, together, count, w + r * row_bytes, part, columns, x, out + r, out_stride);
@@ -134,7 +146,7 @@ INLINE void multiply_floats_band(int type, int together, int count, const uint8_
 
 INLINE void multiply_floats(int type, const uint8_t *w, int rows, int columns, const float *x, int tokens, float *out, int out_stride,
                             __attribute__((unused)) void *scratch) {
-    size_t row_bytes = (size_t)columns * (type == F32 ? 4 : 2);
+    size_t row_bytes = (size_t)columns * float_bytes(type);
     int first = 0;
 #ifdef FLOAT_PANELS
     first = multiply_float_panels(type, w, rows, columns, x, tokens, out, out_stride, scratch);

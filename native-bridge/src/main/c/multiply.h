@@ -83,6 +83,16 @@ static void pack(int layout, const float *x, int width, int tokens, int from, in
 
 ALL_TYPES(OF_TYPE)
 
+/* NVFP4 takes bands from two tokens on, and with AVX-512 for one too: they keep the halves of a block apart at no cost. */
+PANELS_OF(NVFP4)
+static void pack_NVFP4(const uint8_t *w, int count, int blocks, uint8_t *panel) { pack_panel(NVFP4, w, count, blocks, panel); }
+#ifdef __AVX512F__
+MULTIPLY(NVFP4, NVFP4, )
+#else
+ROWS_OF(NVFP4, 1)
+MULTIPLY(NVFP4, NVFP4, WHILE_ROWS_OF(NVFP4, 1))
+#endif
+
 /* Coded types share the panels of another type wherever that costs no speed, which keeps the build short. */
 #if SPLIT_SIGNS
 PANELS_OF(IQ3_S) PANELS_OF(IQ3_XXS) PANELS_OF(IQ2_XS) PANELS_OF(IQ2_XXS) PANELS_OF(IQ1_M)
@@ -137,10 +147,12 @@ static int multiply(int layout, int type, const uint8_t *w, int rows, int column
         case F32: multiply_floats(F32, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
         case F16: multiply_floats(F16, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
         case BF16: multiply_floats(BF16, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
+        case F8_E4M3: multiply_floats(F8_E4M3, w, rows, columns, x, tokens, out, out_stride, scratch); return 0;
 #define CASE(T, ...)                                                                                                               \
     case T: multiply_##T(layout, w, rows, columns, x, tokens, out, out_stride, scratch);                                           \
         return 0;
         ALL_TYPES(CASE)
+        CASE(NVFP4)
         CODED_TYPES(CASE)
         BIT_TYPES(CASE)
         default: return 1;

@@ -98,6 +98,7 @@ NEON_INLINE float _mm256_cvtss_f32(__m256 x) { return vgetq_lane_f32(x.a, 0); }
 PAIR2(_mm256_and_si256, vandq_u8)
 PAIR2(_mm256_or_si256, vorrq_u8)
 PAIR2(_mm256_xor_si256, veorq_u8)
+NEON_INLINE __m256i _mm256_andnot_si256(__m256i x, __m256i y) { return (__m256i){vbicq_u8(y.a, x.a), vbicq_u8(y.b, x.b)}; }
 PAIR2(_mm256_cmpeq_epi8, vceqq_u8)
 PAIR2(_mm256_add_epi8, vaddq_u8)
 NEON_INLINE __m128i _mm_xor_si128(__m128i x, __m128i y) { return veorq_u8(x, y); }

@@ -142,6 +142,8 @@ INLINE void pack_cell(const float *x, struct place place, size_t at, int powers)
     if (powers) {
         place.halves[at] = (struct halves){
             .starts = {starting_at(cell->nought, first), starting_at(cell->nought, second)}, .sums = {(float)first, (float)second}};
+    } else {
+        cell->first_start = starting_at(0, first);
     }
 #if SPLIT_SIGNS
     if (powers) {
@@ -149,6 +151,7 @@ INLINE void pack_cell(const float *x, struct place place, size_t at, int powers)
         place.halves[at].wraps[1] = wrapping_start(cell->levels + BLOCK / 2, 1, 32);
     } else {
         cell->start = wrapping_start(cell->levels, 2, 16);
+        cell->first_start = wrapping_start(cell->levels, 1, 16);
         split_signs(cell, place.split + at);
     }
 #endif

@@ -41,7 +41,7 @@ INLINE i16s bits_at(i16s a, int by, i16s mask) { return i_and(by ? i_shift_right
  * pack.h). That takes one widening for a block of levels up to 16 in magnitude, and one for each half up to 32.
  */
 INLINE int wrapping_zero(int type) {
-    return !SPLIT_SIGNS ? 0 : type == Q4_0 || type == Q5_0 || type == MXFP4 ? 16 : type == Q3_K || type == Q6_K ? 32 : 0;
+    return !SPLIT_SIGNS ? 0 : type == Q4_0 || type == Q5_0 || is_fp4(type) ? 16 : type == Q3_K || type == Q6_K ? 32 : 0;
 }
 
 /* Stores the integer scales of a half: as floats, or twice in 16 bits for the widening. */
@@ -56,14 +56,14 @@ INLINE i16s panel_levels(int type, i16s levels) {
     return add ? i_add_bytes(levels, i_all_bytes(add)) : levels;
 }
 
-/* 16 bytes with two levels each, the first half of a block's below. */
+/* 16 bytes with two levels each: those of a block's first half below, or with NVFP4 the first eight of each half. */
 INLINE void pack_nibbles(int type, const uint8_t *const rows[], size_t at, i16s tops, uint8_t *out) {
     i16s pairs[4], fifteen = i_all_bytes(15);
     columns_of_rows(rows, at, pairs);
 #pragma GCC unroll 8
     for (int j = 0; j < 8; j++) {
-        i16s levels = bits_at(pairs[j % 4], j < 4 ? 0 : 4, fifteen);
-        if (type == IQ4_NL || type == IQ4_XS || type == MXFP4) {
+        i16s levels = type == NVFP4 ? bits_at(pairs[j / 4 * 2 + j % 2], j / 2 % 2 * 4, fifteen) : bits_at(pairs[j % 4], j / 4 * 4, fifteen);
+        if (is_signed(type)) {
             levels = i_look_up(table_of(type), levels);
         }
         if (type == Q5_0 || type == Q5_1) { /* four bits, one to each byte */
@@ -140,9 +140,9 @@ INLINE void pack_levels(int type, const uint8_t *const rows[], size_t at, uint8_
                 }
             }
             return;
-        case IQ4_XS:
-            for (int i = 0; i < 8; i++) {
-                pack_nibbles(type, rows, at + 8 + 16 * i, i_all(0), out[i]);
+        case IQ4_XS: case NVFP4:
+            for (int i = 0; i < type_parts(type); i++) {
+                pack_nibbles(type, rows, at + (type == NVFP4 ? 4 : 8) + 16 * i, i_all(0), out[i]);
             }
             return;
         case Q5_0: case Q5_1:
@@ -160,6 +160,12 @@ INLINE f16s power_of(i16s words) {
     i16s less = i_sub(i_and(words, i_all(255)), i_all(1));
     i16s smallest = i_add(i_all(0x00400000), i_shift_left(i_shift_right(less, 31), 21)); /* where e is 0 or 1 */
     return f_of_bits(i_max(i_shift_left(less, 23), smallest));
+}
+
+/* Half of the E4M3 number in the lowest byte; 0 for NaN. eight_scales_of_nvfp4 says how. */
+INLINE f16s half_of_e4m3(i16s words) {
+    i16s is_number = i_shift_right(i_sub(i_all(0), i_xor(i_and(words, i_all(255)), i_all(0x7f))), 31);
+    return f_mul(f_of_lower16(i_and(i_and(i_shift_left(words, 7), i_all(0x3f80)), is_number)), f_all(128));
 }
 
 /* The scales of a block of the type, and what else its integers are multiplied by: scale_at of 16 rows at once. */
@@ -240,6 +246,13 @@ INLINE void pack_scales(int type, const uint8_t *const rows[], size_t at, uint8_
             }
             return;
         }
+        case NVFP4:
+            words[0] = words_of_rows(rows, at);
+#pragma GCC unroll 4
+            for (int i = 0; i < 4; i++) {
+                f_store((float *)(out[i / 2] + SCALES_AT + 64 * (i % 2)), half_of_e4m3(i_shift_right(words[0], 8 * i)));
+            }
+            return;
         case MXFP4: f_store((float *)(out[0] + SCALES_AT), power_of(words_of_rows(rows, at))); return;
         default: f_store((float *)(out[0] + SCALES_AT), f_of_lower16(words_of_rows(rows, at))); /* Q8_0, Q4_0, Q5_0, IQ4_NL */
     }

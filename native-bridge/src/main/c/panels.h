@@ -17,7 +17,7 @@
 #endif
 
 /* Whether one half of a tile is multiplied while the other's sums are finished: takes 32 registers, and more where halves have scales. */
-INLINE int in_turns(int type) { return PANELS == 2 && !has_halves(type); }
+INLINE int in_turns(int type) { return PANELS == 2 && !sums_halves(type); }
 
 /* One token's levels of four columns, for all rows. */
 INLINE i16s four_of(const int8_t *levels) {
@@ -32,7 +32,7 @@ INLINE void panel_dot(int type, int j, i16s *sums, i16s *narrow, i16s weights, i
     (void)type, (void)j, (void)narrow;
     sums->v = _mm512_dpbusd_epi32(sums->v, weights.v, four.v);
 #else
-    int bits = level_bits(type), last = has_halves(type) ? 3 : 7;
+    int bits = level_bits(type), last = sums_halves(type) ? 3 : 7;
     dot4_narrow(bits, j, last, &sums->a, &narrow->a, weights.a, four.a);
     dot4_narrow(bits, j, last, &sums->b, &narrow->b, weights.b, four.b);
 #endif
@@ -62,7 +62,7 @@ struct step {
 INLINE int splits_signs(int type) { return SPLIT_SIGNS && is_signed(type) && !takes_powers(type) && !wrapping_zero(type); }
 
 /* Whether the halves of a block are summed and scaled one after the other. */
-INLINE int by_halves(int type) { return has_halves(type) && !wrapping_zero(type); }
+INLINE int by_halves(int type) { return type == NVFP4 || (has_halves(type) && !wrapping_zero(type)); }
 
 /* Adds the sum of one panel and token to its lane; of a first half, keeps it. */
 INLINE void finish(int type, int half, const struct step *step, size_t apart, int i, i16s sum) {
@@ -71,6 +71,15 @@ INLINE void finish(int type, int half, const struct step *step, size_t apart, in
     const struct halves *halves = step->x.halves + i / PANELS;
     int is_scaled = takes_powers(type) && !wrapping_zero(type); /* by starting from nought */
     f16s product = is_scaled ? f_sub(f_of_bits(sum), f_all(x->nought)) : f_of(sum);
+    if (type == NVFP4) {
+        f16s scale = f_load(panel + SCALES_AT + 64 * half);
+        if (half == 0) {
+            step->products[i] = f_fma(product, f_mul(scale, f_all(x->scale)), step->before[i]);
+        } else {
+            step->lanes[i] = f_fma(f_mul(product, f_all(x->scale)), scale, step->products[i]);
+        }
+        return;
+    }
     if (by_halves(type)) { /* sums of halves times their scales are exact: integers below 2^24, times a power of two */
         f16s scale = f_load(panel + halves_at(type) + 64 * half);
         if (half == 0) {
@@ -142,6 +151,49 @@ INLINE void take_wrapping_step(int type, int count, const struct step *step, i16
         }
     }
 }
+
+/* The sums of one half of a block of NVFP4, still in 16 bits. */
+INLINE void take_half(int half, int count, const struct step *step, i16s narrow[]) {
+    const struct cell *x = step->x.cells;
+#pragma GCC unroll 4
+    for (int t = 0; t < count; t++) {
+        __m256i first = _mm256_set1_epi32(x[t].first_start);
+        narrow[t].a = narrow[t].b = half == 0 ? first : _mm256_sub_epi16(_mm256_set1_epi32(x[t].start), first);
+    }
+#pragma GCC unroll 4
+    for (int j = 4 * half; j < 4 * half + 4; j++) {
+        i16s weights = {now(load32(step->panel + 64 * j)), now(load32(step->panel + 64 * j + 32))};
+#pragma GCC unroll 4
+        for (int t = 0; t < count; t++) {
+            i16s four = four_of(x[t].levels + 4 * j);
+            narrow[t].a = add_in_16(narrow[t].a, sums_of_two(weights.a, four.a));
+            narrow[t].b = add_in_16(narrow[t].b, sums_of_two(weights.b, four.b));
+        }
+    }
+}
+
+/* A whole step of NVFP4. The first halves wait in memory, which is a twentieth faster than to scale them at once. */
+INLINE void add_nvfp4_step(int count, const struct step *step) {
+    i16s firsts[TILE], narrow[TILE];
+    take_half(0, count, step, narrow);
+#pragma GCC unroll 4
+    for (int t = 0; t < count; t++) {
+        firsts[t] = (i16s){widened(narrow[t].a), widened(narrow[t].b)};
+    }
+    __asm__ volatile("" ::"r"(firsts) : "memory");
+    take_half(1, count, step, narrow);
+#pragma GCC unroll 4
+    for (int t = 0; t < count; t++) { /* as in complete_sums */
+        __asm__ volatile("" : "+x"(narrow[t].a), "+x"(narrow[t].b)::"memory");
+    }
+#pragma GCC unroll 4
+    for (int t = 0; t < count; t++) {
+        f16s x_scale = f_all(step->x.cells[t].scale), scale = f_mul(f_load(step->panel + SCALES_AT), x_scale);
+        f16s lane = f_fma(f_of(firsts[t]), scale, step->before[t]);
+        f16s second = f_mul(f_of((i16s){widened(narrow[t].a), widened(narrow[t].b)}), x_scale);
+        step->lanes[t] = f_fma(second, f_load(step->panel + CONSTANTS_AT), lane);
+    }
+}
 #endif
 
 /* A step's sums; those of the former step, if there is one, are finished on the way. */
@@ -157,14 +209,15 @@ INLINE void take_step(int type, int half, int count, const struct step *step, i1
         return;
     }
 #endif
-    int all = PANELS * count, registers = has_halves(type) ? 4 : 8;
+    int all = PANELS * count, registers = sums_halves(type) ? 4 : 8;
     i16s narrow[PANELS * TILE];
     const uint8_t *panel = step->panel;
     __asm__ volatile("" : "+r"(panel)); /* else the compiler keeps what the former step has read, and runs out of registers */
 #pragma GCC unroll 16
     for (int t = 0; t < count; t++) {
         const struct cell *x = step->x.cells + t;
-        i16s start = start_of(type, has_halves(type) ? step->x.halves[t].starts[half] : x->start, x->nought);
+        int32_t of_cell = type != NVFP4 ? x->start : half == 0 ? x->first_start : x->start - x->first_start;
+        i16s start = start_of(type, has_halves(type) ? step->x.halves[t].starts[half] : of_cell, x->nought);
 #pragma GCC unroll 2
         for (int p = 0; p < PANELS; p++) {
             sums[t * PANELS + p] = start;
@@ -283,6 +336,11 @@ INLINE void panel_tile(int type, int count, const uint8_t *panel, size_t apart, 
                 ask_ahead(&ahead);
                 take_step(type, 0, count, &second, sums[1], &first, sums[0], apart);
                 former = second;
+#if SPLIT_SIGNS
+            } else if (type == NVFP4) {
+                ask_ahead(&ahead);
+                add_nvfp4_step(2 * count, &(struct step){panel, x, before, of_lane, products});
+#endif
             } else {
                 int together = 2 * count / PANELS;
 #pragma GCC unroll 2

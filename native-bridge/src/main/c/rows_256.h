@@ -8,8 +8,8 @@
 
 #define EACH(i, count) _Pragma("GCC unroll 4") for (int i = 0; i < (count); i++)
 
-/* Whether MXFP4's levels, -12..12, are raised to five unsigned bits, which saves moving signs and most of the widening. */
-INLINE int is_raised(int type) { return SPLIT_SIGNS && type == MXFP4; }
+/* Whether levels of -12..12 are raised to five unsigned bits, which saves moving signs and most of the widening. */
+INLINE int is_raised(int type) { return SPLIT_SIGNS && is_fp4(type); }
 
 /* How many sums of two products fit 16 bits; 1 where sums have 32 bits from the start. */
 INLINE int row_sums_in_16(int type) { return sums_in_16(is_raised(type) ? 5 : level_bits(type)); }
@@ -114,6 +114,18 @@ INLINE struct row_strip row_strip_at(const uint8_t *x, int columns, int b) {
     return (struct row_strip){x + width + (size_t)b * BLOCK, (const float *)scales, scales + numbers, scales + 2 * numbers, scales + 3 * numbers};
 }
 
+/* What lies behind the row adds a zero that changes no sum. */
+INLINE void leave_out_from(int wanted, int type, int rows, struct eight_scales s[]) {
+    if (type_parts(type) < STRIP_BLOCKS && wanted < STRIP_BLOCKS) {
+        __m256i is_wanted = first_lanes(wanted, 0);
+        __m256 mask = _mm256_castsi256_ps(is_wanted), nothing = _mm256_set1_ps(-0.0f);
+        EACH(r, rows) {
+            s[r].scale = _mm256_blendv_ps(nothing, s[r].scale, mask);
+            s[r].constant = has_constant(type) ? _mm256_blendv_ps(nothing, s[r].constant, mask) : nothing;
+        }
+    }
+}
+
 /*
  * Adds eight blocks of some rows, apart bytes from each other, times those of count tokens to one side of their lanes, from row `first`
  * on. Only the first `wanted` blocks count.
@@ -155,14 +167,7 @@ INLINE void add_strips(int type, int rows, int count, const uint8_t *p, size_t a
             sums[r][t] = now(has_halves(type) ? sum : unbiased(type, sum, load32(x[t].sums)));
         }
     }
-    if (type_parts(type) == 1 && wanted < STRIP_BLOCKS) { /* What lies behind the row adds a zero that changes no sum. */
-        __m256i is_wanted = first_lanes(wanted, 0);
-        __m256 mask = _mm256_castsi256_ps(is_wanted), nothing = _mm256_set1_ps(-0.0f);
-        EACH(r, rows) {
-            s[r].scale = _mm256_blendv_ps(nothing, s[r].scale, mask);
-            s[r].constant = has_constant(type) ? _mm256_blendv_ps(nothing, s[r].constant, mask) : nothing;
-        }
-    }
+    leave_out_from(wanted, type, rows, s);
     EACH(t, count) {
         __m256 x_scale = _mm256_loadu_ps(x[t].scales), total = _mm256_mul_ps(_mm256_cvtepi32_ps(load32(x[t].sums)), x_scale);
         EACH(r, rows) {
@@ -178,6 +183,55 @@ INLINE void add_strips(int type, int rows, int count, const uint8_t *p, size_t a
     }
 }
 
+/* Per 128 bits: words 0 and 2 of each register, or words 1 and 3. */
+INLINE __m256i every_other(int odd, __m256i a, __m256i b) {
+    __m256 x = _mm256_castsi256_ps(a), y = _mm256_castsi256_ps(b);
+    return _mm256_castps_si256(odd ? _mm256_shuffle_ps(x, y, 0xdd) : _mm256_shuffle_ps(x, y, 0x88));
+}
+
+/*
+ * As add_strips, for NVFP4 and one token. Eight bytes hold a half of a block, so the token's levels are brought into that order once for
+ * all rows, and the halves' sums stay in words of their own.
+ */
+INLINE void add_nvfp4_strips(const uint8_t *p, size_t apart, int wanted, const struct row_strip *x, __m256 lanes[BAND_ROWS]) {
+    __m256i raise = _mm256_set1_epi8((char)(is_raised(NVFP4) ? 16 : UNSIGNED_WEIGHTS ? 128 : 0));
+    __m256i table = _mm256_add_epi8(_mm256_broadcastsi128_si256(table_of(NVFP4)), raise), folded[2][BAND_ROWS];
+    EACH(part, 2) {
+        __m256i levels[2][2];
+        EACH(i, 2) {
+            __m256i first = load32(x->halves + half_place(2 * part + i, 0)), second = load32(x->halves + half_place(2 * part + i, 1));
+            levels[i][0] = now(_mm256_unpacklo_epi64(first, second));
+            levels[i][1] = now(_mm256_unpackhi_epi64(first, second));
+        }
+        EACH(r, BAND_ROWS) {
+            EACH(line, 2 - part) {
+                ask(p + r * apart + 64 * (line + 2 * part));
+            }
+            __m256i sums[2];
+            EACH(i, 2) {
+                const uint8_t *at = p + r * apart + 4 + 36 * part + 16 * i;
+                __m256i bytes = load_two(at, at + 72);
+                sums[i] = add_in_16(sums_of_two(_mm256_shuffle_epi8(table, bits_of(bytes, 0, 15)), levels[i][0]),
+                    sums_of_two(_mm256_shuffle_epi8(table, bits_of(bytes, 4, 15)), levels[i][1]));
+            }
+            folded[part][r] = add_in_16(every_other(0, sums[0], sums[1]), every_other(1, sums[0], sums[1]));
+        }
+    }
+    struct eight_scales s[BAND_ROWS];
+    EACH(r, BAND_ROWS) {
+        s[r] = eight_scales_at(NVFP4, p + r * apart);
+    }
+    leave_out_from(wanted, NVFP4, BAND_ROWS, s);
+    __m256 x_scale = _mm256_loadu_ps(x->scales);
+    __m256i first_sums = load32(x->first_sums), second_sums = load32(x->second_sums);
+    EACH(r, BAND_ROWS) {
+        __m256i first = unbiased(NVFP4, widened(every_other(0, folded[0][r], folded[1][r])), first_sums);
+        __m256i second = unbiased(NVFP4, widened(every_other(1, folded[0][r], folded[1][r])), second_sums);
+        __m256 lane = _mm256_fmadd_ps(_mm256_cvtepi32_ps(first), _mm256_mul_ps(s[r].scale, x_scale), lanes[r]);
+        lanes[r] = _mm256_fmadd_ps(_mm256_mul_ps(_mm256_cvtepi32_ps(second), x_scale), s[r].constant, lane);
+    }
+}
+
 /* As many as have room for their sums in 16 registers. */
 INLINE int rows_together(int type, int count) { return has_halves(type) ? 1 : (type == Q4_K ? 4 : 2) / count; }
 
@@ -190,17 +244,21 @@ INLINE void add_rows(int type, int count, const uint8_t *w, size_t apart, const 
     int blocks = columns / BLOCK, bytes = strip_bytes(type), together = rows_together(type, count);
     uint8_t copies[BAND_ROWS * STRIP_BLOCKS * 34];
     for (int b = 0; b < blocks; b += STRIP_BLOCKS, w += bytes) {
-        int wanted = type_parts(type) == 1 ? blocks - b : STRIP_BLOCKS;
+        int wanted = type_parts(type) < STRIP_BLOCKS ? blocks - b : STRIP_BLOCKS;
         if (wanted < STRIP_BLOCKS && __builtin_expect(end - (w + (BAND_ROWS - 1) * apart) < bytes, 0)) {
             memset(copies, 0, BAND_ROWS * bytes);
             for (int r = 0; r < BAND_ROWS; r++) {
-                memcpy(copies + r * bytes, w + r * apart, wanted * type_bytes(type));
+                memcpy(copies + r * bytes, w + r * apart, wanted / type_parts(type) * type_bytes(type));
             }
             w = copies, apart = bytes;
         }
         struct row_strip strips[ROW_TOKENS];
         EACH(t, count) {
             strips[t] = row_strip_at(x + t * token_bytes(columns), columns, b);
+        }
+        if (type == NVFP4) {
+            add_nvfp4_strips(w, apart, wanted, strips, lanes->of[b / STRIP_BLOCKS % 2]);
+            continue;
         }
 #pragma GCC unroll 1
         for (int r = 0; r < BAND_ROWS; r += together) {

@@ -41,7 +41,7 @@ EXPORT int64_t shoal_scratch_bytes(int32_t columns);
 
 /*
  * out[t * out_stride + r] = row r of w times row t of x, for r below rows and t below tokens, in the order of SumOrder.java.
- * type: as GGUF numbers it. x: what shoal_pack made; for F32, F16, BF16 the F32 rows themselves. scratch: aligned to 64 bytes.
+ * type: as GGUF numbers it. x: what shoal_pack made; for types without blocks the F32 rows themselves. scratch: aligned to 64 bytes.
  * Returns 0, or 1 if that level has no kernel for the type.
  */
 EXPORT int32_t shoal_multiply(int32_t level, int32_t layout, int32_t type, const void *w, int32_t rows, int32_t columns, const void *x,

@@ -9,7 +9,7 @@ if ! command -v nvcc >/dev/null 2>&1; then
   exit 0
 fi
 mkdir -p "$out" "$work"
-types="Q8_0 Q4_0 Q4_1 Q5_0 Q5_1 Q2_K Q3_K Q4_K Q5_K Q6_K IQ4_NL IQ4_XS IQ3_S IQ3_XXS IQ2_S IQ2_XS IQ2_XXS IQ1_M IQ1_S MXFP4 NVFP4 Q2_0 Q1_0 F32 F16 BF16"
+types="Q8_0 Q4_0 Q4_1 Q5_0 Q5_1 Q2_K Q3_K Q4_K Q5_K Q6_K IQ4_NL IQ4_XS IQ3_S IQ3_XXS IQ2_S IQ2_XS IQ2_XXS IQ1_M IQ1_S MXFP4 NVFP4 Q2_0 Q1_0 F32 F16 BF16 F8_E4M3"
 cat "$here/portable.h" "$here/layers.cl" "$here/attention.cl" "$here/choices.cl" >"$work/layers.cu"
 cat "$here/portable.h" "$here/rows.cl" "$here/hybrid.cl" >"$work/hybrid.cu"
 for type in $types; do

@@ -423,6 +423,13 @@ FUNCTION void unpack(GLOBAL const uchar *block, int index, uint *words, Part *pa
 #elif defined(TYPE_BF16)
 #define VALUE_BYTES 2
 #define VALUE_AT(bytes) BITS_TO_FLOAT((uint)(*(GLOBAL const ushort *)(bytes)) << 16)
+#elif defined(TYPE_F8_E4M3)
+#define VALUE_BYTES 1
+#define VALUE_AT(bytes) e4m3(*(GLOBAL const uchar *)(bytes))
+FUNCTION float e4m3(uint bits) {
+    float magnitude = (bits & 0x78u) == 0u ? (float)(bits & 7u) * 0.001953125f : BITS_TO_FLOAT(((bits & 0x7fu) + 960u) << 20);
+    return bits & 0x80u ? -magnitude : magnitude;
+}
 #endif
 
 #if defined(BLOCK_BYTES)

@@ -61,8 +61,8 @@ public final class Abilities {
     public static final String TABLES = "tables";
 
     /** Those of this version. */
-    public static final List<String> LISTED =
-            List.of(OVERLAYS, IDEFICS, SECTIONS, TABLES, WIDE_ADAPTERS, "Q1_0", "Q2_0", "NVFP4", THINKING_BUDGET);
+    public static final List<String> LISTED = List.of(
+            OVERLAYS, IDEFICS, SECTIONS, TABLES, WIDE_ADAPTERS, "Q1_0", "Q2_0", "NVFP4", "F8_E4M3", THINKING_BUDGET);
 
     private Abilities() {}
 

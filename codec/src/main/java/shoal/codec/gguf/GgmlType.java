@@ -4,7 +4,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * How ggml stores a tensor's values: in blocks of blockValues values, each block blockBytes bytes (ggml.h, enum ggml_type;
- * ggml-common.h, the block_* structures). Ids that ggml has removed (4, 5, 31..33, 36..38) are not here.
+ * ggml-common.h, the block_* structures). Ids that ggml has removed (4, 5, 31..33, 36..38) are not here. The list grows at its
+ * end as ggml's does, so a switch over it needs a default.
+ *
  */
 public enum GgmlType {
     F32(0, 1, 4),
@@ -41,9 +43,10 @@ public enum GgmlType {
     MXFP4(39, 32, 17),
     NVFP4(40, 64, 36),
     Q1_0(41, 128, 18),
-    Q2_0(42, 64, 18);
+    Q2_0(42, 64, 18),
+    F8_E4M3(43, 1, 1);
 
-    private static final @Nullable GgmlType[] BY_ID = new @Nullable GgmlType[43];
+    private static final @Nullable GgmlType[] BY_ID = new @Nullable GgmlType[44];
 
     static {
         for (GgmlType type : values()) {

@@ -19,7 +19,7 @@ final class GraniteConversion {
         JsonValue layers = text.get("layer_types");
         if (!layers.isPresent()
                 || !layers.elements().stream().allMatch(each -> each.text().endsWith("attention"))) {
-            throw layers.unsupported("only attention layers, which Granite 4 has without an H in its name");
+            throw layers.unsupported("only attention layers, and Mamba layers");
         }
         if (text.get("num_local_experts").integer(0, Integer.MAX_VALUE) > 0) {
             throw text.get("num_local_experts").unsupported("only 0 for Granite 4");

@@ -21,7 +21,7 @@ import shoal.codec.pipeline.CutCosts;
  * @param contextLength that must fit, as for {@link ContextMemory#cuts}
  */
 public record GroupWork(ContextMemory memory, String kind, int contextLength) {
-    private static final Set<String> UNQUANTISED = Set.of("F32", "F16", "BF16");
+    private static final Set<String> UNQUANTISED = Set.of("F32", "F16", "BF16", "F8_E4M3");
 
     public StageWork of(LayerWeights.Part stage) {
         ModelConfig config = memory.config();

@@ -70,7 +70,7 @@ public final class RandomBlocks {
     public static boolean knows(GgmlType type) {
         return SCALES.containsKey(type)
                 || switch (type) {
-                    case F32, F16, BF16, MXFP4, NVFP4 -> true;
+                    case F32, F16, BF16, F8_E4M3, MXFP4, NVFP4 -> true;
                     default -> false;
                 };
     }
@@ -91,6 +91,12 @@ public final class RandomBlocks {
             case BF16 -> {
                 for (long at = 0; at < out.byteSize(); at += 2) {
                     out.set(SHORT, at, (short) (Float.floatToRawIntBits(uniform((float) deviation)) >>> 16));
+                }
+            }
+            case F8_E4M3 -> {
+                for (long at = 0; at < out.byteSize(); at++) { // It is F16 with fewer digits, 256 times as large.
+                    int half = Float.floatToFloat16(uniform((float) deviation) / 256) + 0x40;
+                    out.set(ValueLayout.JAVA_BYTE, at, (byte) (half >> 8 & 0x80 | half >> 7 & 0x7f));
                 }
             }
             case MXFP4 -> {

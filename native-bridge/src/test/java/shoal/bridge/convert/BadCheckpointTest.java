@@ -54,7 +54,7 @@ class BadCheckpointTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            config    | 'architectures': ['GPT2LMHeadModel']                | Qwen 2, Qwen 3, Gemma 3
+            config    | 'architectures': ['GPT2LMHeadModel']                | Gemma 2, Gemma 3, Gemma 4
             config    | 'architectures': ['Gemma3TextModel']                | Gemma3TextModel
             config    | 'architectures': null, 'model_type': 'bart'         | bart
             config    | 'quantization_config': {'quant_method': 'awq'}      | quantised with AWQ
@@ -90,7 +90,7 @@ class BadCheckpointTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            'layer_types': ['attention', 'mamba']                | without an H
+            'layer_types': ['attention', 'conv']                 | only attention layers
             'layer_types': ['attention']                         | num_local_experts is 4
             'layer_types': ['attention'], 'num_local_experts': 0 | only rope
             """)

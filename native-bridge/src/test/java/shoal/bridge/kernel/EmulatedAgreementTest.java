@@ -118,9 +118,7 @@ class EmulatedAgreementTest {
         int[] heights = {1, 4, 7, 17, 22, 36, 3};
         int turn = 0;
         for (GgmlType type : new TreeSet<>(new ScalarOperations().types())) {
-            if (type == GgmlType.NVFP4) {
-                continue; // It has only the plain loops.
-            }
+
             // The longest rows take bands in every type.
             int[] widths = type.blockValues() == 256
                     ? new int[] {256, 768, 2304}

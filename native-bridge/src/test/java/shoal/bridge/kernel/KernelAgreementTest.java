@@ -541,7 +541,12 @@ class KernelAgreementTest {
                 }
                 case Q3_K -> segment.set(SHORT, at + 108, half);
                 case Q6_K -> segment.set(SHORT, at + 208, half);
-                case NVFP4 -> segment.set(ValueLayout.JAVA_INT_UNALIGNED, at, random.nextInt() & 0x1f1f_1f1f);
+                case NVFP4 -> { // One scale in eight may be any byte, also NaN.
+                    int any = random.nextBoolean() ? 0xff << 8 * random.nextInt(4) : 0;
+                    segment.set(ValueLayout.JAVA_INT_UNALIGNED, at, random.nextInt() & (0x1f1f_1f1f | any));
+                }
+                case F8_E4M3 -> segment.set(ValueLayout.JAVA_BYTE, at, (byte) (bytes[(int) at] & 0xbf));
+
                 case MXFP4 -> segment.set(ValueLayout.JAVA_BYTE, at, (byte) (120 + random.nextInt(8)));
                 default -> new CodedBlocks(type).setOuterScale(segment, at, half);
             }

@@ -52,9 +52,7 @@ class NativeAgreementTest {
         List<Arguments> all = new ArrayList<>();
         for (InstructionSet level : levels()) {
             for (GgmlType type : new TreeSet<>(SCALAR.types())) {
-                if (type != GgmlType.NVFP4) { // It has only the plain loops.
-                    all.add(Arguments.of(level, type));
-                }
+                all.add(Arguments.of(level, type));
             }
         }
         return all;

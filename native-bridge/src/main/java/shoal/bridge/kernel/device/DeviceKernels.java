@@ -28,6 +28,7 @@ public final class DeviceKernels implements Kernels {
             GgmlType.F32,
             GgmlType.F16,
             GgmlType.BF16,
+            GgmlType.F8_E4M3,
             GgmlType.Q8_0,
             GgmlType.Q4_0,
             GgmlType.Q4_1,

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.OpMatrices;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
@@ -181,31 +182,6 @@ final class StagePlan {
 
     /** The matrices that an operation reads. */
     static List<DeviceWeights> matricesOf(Op op) {
-        return switch (op) {
-            case Op.Described described ->
-                described.matrices().stream().map(DeviceWeights.class::cast).toList();
-            case Op.Embed embed -> List.of((DeviceWeights) embed.table());
-            case Op.MatMul product -> List.of((DeviceWeights) product.weights());
-            case Op.Experts experts ->
-                List.of(
-                        (DeviceWeights) experts.router().weights(),
-                        (DeviceWeights) experts.gate().weights(),
-                        (DeviceWeights) experts.up().weights(),
-                        (DeviceWeights) experts.down().weights());
-            case Op.RmsNorm _,
-                    Op.RmsNormRuns _,
-                    Op.LayerNorm _,
-                    Op.Rope _,
-                    Op.Store _,
-                    Op.Attention _,
-                    Op.Gate _,
-                    Op.Gelu _,
-                    Op.Scale _,
-                    Op.SoftCap _,
-                    Op.Add _,
-                    Op.AddGated _,
-                    Op.WholeText _,
-                    Op.SelectRows _ -> List.of();
-        };
+        return OpMatrices.of(op).stream().map(DeviceWeights.class::cast).toList();
     }
 }

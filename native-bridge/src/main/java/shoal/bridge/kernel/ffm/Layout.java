@@ -27,6 +27,9 @@ public enum Layout {
         if (type == GgmlType.Q1_0 || type == GgmlType.Q2_0) {
             return tokens <= most ? BITS : PANELS;
         }
+        if (type == GgmlType.NVFP4 && (tokens > 1 || level == InstructionSet.AVX512VNNI)) {
+            return tokens <= Math.min(most, mostForBands(type, columns)) ? BANDS : PANELS;
+        }
         // AVX-512 unpacks a row once for four tokens, in registers twice as wide as those of its bands.
         if (tokens <= (level == InstructionSet.AVX512VNNI ? 4 : mostForRows(type, columns))) {
             return ROWS;
@@ -48,7 +51,7 @@ public enum Layout {
             case Q8_0, IQ4_NL, IQ4_XS -> Math.min(7, 3 + columns / 1024); // Levels of 8 bits take twice the products.
             case Q2_K, Q3_K, Q6_K, IQ2_S, IQ2_XS, IQ1_M -> 4 + columns / 64; // Panels scale each half of a block.
             case Q4_K, Q5_K -> Math.min(24, 4 + columns / 160);
-            case MXFP4 -> 8;
+            case MXFP4, NVFP4 -> 8;
             default -> Math.min(20, 3 + columns / 256);
         };
     }

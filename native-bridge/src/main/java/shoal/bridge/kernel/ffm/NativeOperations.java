@@ -31,6 +31,7 @@ public final class NativeOperations implements HostOperations {
             GgmlType.F32,
             GgmlType.F16,
             GgmlType.BF16,
+            GgmlType.F8_E4M3,
             GgmlType.Q8_0,
             GgmlType.Q4_0,
             GgmlType.Q4_1,
@@ -51,6 +52,7 @@ public final class NativeOperations implements HostOperations {
             GgmlType.IQ1_M,
             GgmlType.IQ1_S,
             GgmlType.MXFP4,
+            GgmlType.NVFP4,
             GgmlType.Q2_0,
             GgmlType.Q1_0);
 

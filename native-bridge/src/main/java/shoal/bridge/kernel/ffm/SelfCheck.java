@@ -89,6 +89,7 @@ final class SelfCheck {
             case F32 -> 0x2caf_afc7;
             case F16 -> 0xbd45_e6c6;
             case BF16 -> 0x334c_5ce5;
+            case F8_E4M3 -> 0xbe24_1aa1;
             case Q8_0 -> 0x152d_6a6d;
             case Q4_0 -> 0x89eb_acfc;
             case Q4_1 -> 0x5dcf_0a60;
@@ -109,6 +110,7 @@ final class SelfCheck {
             case IQ1_M -> 0x4022_cb3c;
             case IQ1_S -> 0xa78a_a145;
             case MXFP4 -> 0x8b76_94e5;
+            case NVFP4 -> 0x46fb_b419;
             case Q2_0 -> 0x1306_1132;
             case Q1_0 -> 0x964a_e77c;
             default -> throw new IllegalArgumentException(type + " has no answer");
@@ -203,6 +205,8 @@ final class SelfCheck {
             case Q6_K -> new int[] {209};
             case IQ1_M -> new int[] {55};
             case MXFP4 -> new int[] {0};
+            case NVFP4, F8_E4M3 -> new int[0];
+
             default -> new int[] {1};
         };
     }

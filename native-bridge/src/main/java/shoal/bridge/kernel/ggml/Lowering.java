@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.internal.kernel.OpMatrices;
 import shoal.bridge.internal.kernel.RelativeAttention;
 import shoal.bridge.internal.kernel.ggml.GgmlVersion;
 import shoal.bridge.kernel.CacheOp;
@@ -14,6 +15,7 @@ import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
+import shoal.codec.gguf.GgmlType;
 
 /** Turns the operations of a program into nodes. */
 final class Lowering {
@@ -45,7 +47,11 @@ final class Lowering {
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
             case CacheOp.AttendRows op when RelativeAttention.of(op) != null -> RelativeAttention.NAME;
-            default -> "";
+            default ->
+                OpMatrices.of(any).stream().anyMatch(matrix -> matrix.type() == GgmlType.F8_E4M3)
+                                && ggml.compareTo(GgmlVersion.WITH_F8) < 0
+                        ? "F8_E4M3 before ggml " + GgmlVersion.WITH_F8
+                        : "";
         };
     }
 

@@ -12,10 +12,11 @@ enum Sums {
 
     WIDE;
 
-    /** The scales of NVFP4 come after the sum. F32 weights are few and small, and choose experts. */
+    /** The scales of NVFP4 and F8_E4M3 come after the sum. F32 weights are few and small, and choose experts. */
     boolean areWide(Tensor matrix, Tensor in) {
         return this == WIDE
                 || matrix.type() == GgmlType.NVFP4
+                || matrix.type() == GgmlType.F8_E4M3
                 || matrix.type() == GgmlType.F32
                 || (this == WIDE_UNLESS_NORMALISED && matrix.size(2) == 1 && !in.isMadeBy(Fn.MUL));
     }

@@ -30,6 +30,7 @@ public final class ScalarOperations implements HostOperations {
                 new PlainTypes.F32(),
                 new PlainTypes.F16(),
                 new PlainTypes.BF16(),
+                new PlainTypes.F8E4M3(),
                 new Q8_0(),
                 new Q4_0(),
                 new Q4_1(),

@@ -11,6 +11,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.zip.CRC32;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -64,5 +65,17 @@ class DequantizerTest {
         var crc = new CRC32();
         crc.update(all.array());
         assertEquals(checksum, crc.getValue());
+    }
+
+    @Test
+    void eachNumberOfE4m3HasItsValue() {
+        for (int bits = 0; bits < 256; bits++) {
+            int exponent = bits >> 3 & 15;
+            float magnitude = exponent == 0 ? Math.scalb(bits & 7, -9) : Math.scalb(8 + (bits & 7), exponent - 10);
+            float[] value = new float[1];
+            ScalarOperations.dequantizer(GgmlType.F8_E4M3)
+                    .dequantise(MemorySegment.ofArray(new byte[] {(byte) bits}), 0, 1, value, 0);
+            assertEquals(bits < 128 ? magnitude : -magnitude, value[0], "byte " + bits);
+        }
     }
 }

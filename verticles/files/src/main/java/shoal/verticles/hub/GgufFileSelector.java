@@ -32,7 +32,7 @@ final class GgufFileSelector {
             "F32");
 
     private static final Pattern QUANTISATION = Pattern.compile(
-            "(?i)(?<![a-z0-9])((UD-)?[IPT]?Q\\d(_(\\d|K|NL|G(64|128)|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?|NVFP4)(?![a-z0-9])");
+            "(?i)(?<![a-z0-9])((UD-)?[IPT]?Q\\d(_(\\d|K|NL|G(64|128)|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?|NVFP4|FP?8(_E4M3)?)(?![a-z0-9])");
     /** Vision projectors and importance matrices are GGUF files too, but no models. */
     private static final Pattern NO_MODEL = Pattern.compile("(?i).*mmproj.*|imatrix.*|.*\\.imatrix\\.gguf|\\..*");
 

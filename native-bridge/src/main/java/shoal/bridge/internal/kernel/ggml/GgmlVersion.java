@@ -10,6 +10,9 @@ public record GgmlVersion(String number) implements Comparable<GgmlVersion> {
     /** The operation is older, but its state had other shapes. */
     public static final String WITH_DELTA_NET = "0.25.0";
 
+    /** The oldest version whose sources were seen to have F8_E4M3. */
+    public static final String WITH_F8 = "1.0.0";
+
     /** @param name as {@link Ggml#name} */
     public static GgmlVersion ofName(String name) {
         return new GgmlVersion(name.replaceFirst("^ggml ?", ""));
