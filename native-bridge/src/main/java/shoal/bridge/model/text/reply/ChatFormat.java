@@ -165,10 +165,13 @@ public final class ChatFormat {
         List<ToolDefinition> callable = ToolDefinition.callable(tools, choice);
         boolean bindsCalls = callable.stream()
                 .anyMatch(tool -> tool.strict() || !choice.parallel() || choice.mode() == ToolChoice.Mode.REQUIRED);
-        if (responseSchema == null && !bindsCalls) {
+        boolean strays = !callable.isEmpty()
+                && KnownReplySyntaxes.strays(dialect(true).form.calls());
+        if (responseSchema == null && !bindsCalls && !strays) {
             return "";
         }
         Dialect dialect = dialect(!callable.isEmpty());
+
         if (responseSchema != null && from == Continuation.TEXT) {
             throw new MalformedException(
                     "a message that has text cannot be continued under a JSON schema; leave one of them out");

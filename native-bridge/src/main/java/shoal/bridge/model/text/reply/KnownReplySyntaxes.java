@@ -89,6 +89,14 @@ final class KnownReplySyntaxes {
 
     private KnownReplySyntaxes() {}
 
+    /**
+     * Whether a family's calls are held to their form even where a request does not ask for that. Granite 3.3 8B otherwise leaves out
+     * names, and adds members such as {@code label} and {@code filter} that refer to results which it has not seen.
+     */
+    static boolean strays(ToolCallSyntax calls) {
+        return calls.equals(granite());
+    }
+
     static @Nullable Tags wrapping(String source) {
         return WRAPPINGS.keySet().stream()
                 .sorted()

@@ -324,6 +324,17 @@ class ChatFormatTest {
                 .contains("Be brief.<|end_of_text|>"));
     }
 
+    @Test
+    void aCallThatGraniteHasBegunKeepsToItsForm() {
+        Family granite = Family.published("ibm-granite-granite-3.3-2B-Instruct");
+        String gbnf = granite.format().grammar(granite.prompt(TOOLS), Continuation.NONE, TOOLS, ToolChoice.AUTO, null);
+        String call = "<|tool_call|>[{\"name\": \"f\", \"arguments\": {\"any\": 1}";
+        assertTrue(granite.accepts(gbnf, "No call is needed."));
+        assertTrue(granite.accepts(gbnf, call + "}]"));
+        assertFalse(granite.accepts(gbnf, call + ", \"label\": \"$var1\"}]"));
+        assertFalse(granite.accepts(gbnf, "<|tool_call|>[{\"arguments\": {}}]"));
+    }
+
     /** GLM 4 writes a tool's name where other turns have an empty line, and has a role of its own for results. */
     @Test
     void glm4CallsWithoutATag() {
