@@ -21,6 +21,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
@@ -144,12 +145,17 @@ final class Client implements AutoCloseable {
     }
 
     Answer ask(ObjectNode body, IntConsumer heard) throws IOException {
+        return ask(body, heard, _ -> {});
+    }
+
+    /** @param calls gets each piece of a tool call, if the body is a chat's */
+    Answer ask(ObjectNode body, IntConsumer heard, Consumer<JsonNode> calls) throws IOException {
+        String route = body.has("messages") ? "/chat/completions" : "/completions";
         body.put("stream", true);
         body.putObject("stream_options").put("include_usage", true);
         // A blocking connection takes less from the swarm's cores than HttpClient, which hands each token through three
         // threads.
-        var request =
-                (HttpURLConnection) URI.create(base + "/completions").toURL().openConnection(Proxy.NO_PROXY);
+        var request = (HttpURLConnection) URI.create(base + route).toURL().openConnection(Proxy.NO_PROXY);
         request.setReadTimeout((int) silence.toMillis());
         request.setRequestProperty("Content-Type", "application/json");
         request.setDoOutput(true);
@@ -178,8 +184,12 @@ final class Client implements AutoCloseable {
                 long now = System.nanoTime();
                 JsonNode chunk = JSON.readTree(line.substring("data: ".length()));
                 JsonNode choice = chunk.path("choices").path(0);
-                if (choice.path("text").isString()) {
-                    text.append(choice.path("text").asString());
+                JsonNode delta = choice.path("delta");
+                String piece =
+                        delta.path("content").asString("") + choice.path("text").asString("");
+                delta.path("tool_calls").forEach(calls);
+                if (choice.path("text").isString() || !piece.isEmpty() || delta.has("tool_calls")) {
+                    text.append(piece);
                     if (!choice.path("finish_reason").isString()) {
                         times.add(now);
                         heard.accept(times.size() - 1);

@@ -29,7 +29,8 @@ public final class HomeCommand extends BenchCommand {
     @Option(
             names = "--model",
             paramLabel = "MODEL",
-            description = "A file, folder or hub name; else one of random weights is made.")
+            description =
+                    "A file, folder or hub name; else one of random weights is made. One that calls tools also does a task through a kill.")
     private @Nullable String model;
 
     @Option(

@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.regex.Matcher;
@@ -17,6 +18,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.bench.report.FatJar;
 import shoal.bench.report.Report;
+import shoal.bridge.model.ModelFile;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Switch;
 import shoal.verticles.testbed.Computer;
@@ -286,7 +288,51 @@ final class HomeEvening {
             check(what, ask(box, FIRST_TOKENS), FIRST_TOKENS, whole.text());
             row(what, secondsSince(begun), "s");
         }
+        if (callsTools()) {
+            toolTask();
+        }
         kill(desk, "desk, which has the file,", whole.text());
+    }
+
+    private boolean callsTools() throws IOException {
+        try (var file = ModelFile.open(model)) {
+            return file.header().text("tokenizer.chat_template") instanceof String template
+                    && template.contains("tools");
+        }
+    }
+
+    /** The box dies in the middle of the second call. Once it is back, the same task must give the same words. */
+    private void toolTask() throws IOException, InterruptedException {
+        progress.accept("the box is killed in a task of tool calls …");
+        long begun = System.nanoTime();
+        ToolTask.Outcome hurt = solve((turn, piece) -> {
+            if (turn == 1 && piece == 1) {
+                box.crash();
+            }
+        });
+        row("a task of " + hurt.calls() + " tool calls, through a kill", secondsSince(begun), "s");
+        box.restart().awaitStart();
+        if (!hurt.solved() || hurt.recoveries() == 0) {
+            report.fail("the task was not " + (hurt.solved() ? "hurt by the kill: " : "solved: ") + hurt.transcript());
+            return;
+        }
+        row(
+                "the task's longest pause",
+                Arrays.stream(hurt.turns().get(1).sortedGapsMillis()).max().orElse(Double.NaN) / 1000,
+                "s");
+        List<String> whole = solve((_, _) -> {}).transcript();
+        if (!whole.equals(hurt.transcript())) {
+            report.fail("through the kill the task went " + hurt.transcript() + ", and without it " + whole);
+        }
+        report.note("the task: " + whole);
+    }
+
+    private ToolTask.Outcome solve(BiConsumer<Integer, Integer> heard) throws IOException, InterruptedException {
+        return laptop.call(() -> {
+            try (var client = new Client(laptop.api(), SILENCE)) {
+                return ToolTask.solve(client, name, heard);
+            }
+        });
     }
 
     private void kill(Computer victim, String called, String expected) throws IOException, InterruptedException {
