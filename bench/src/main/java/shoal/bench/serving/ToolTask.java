@@ -53,6 +53,7 @@ final class ToolTask {
     /** @param heard gets the number of the turn and that of its piece, both from 0 */
     static Outcome solve(Client client, String model, BiConsumer<Integer, Integer> heard) throws IOException {
         ObjectNode request = Client.greedy(MOST_TOKENS).put("model", model).put("keep_alive", "12h");
+        request.put("parallel_tool_calls", false); // Granite would write all calls at once, with made-up ids.
         TOOLS.forEach(tool -> declare(tool, request.withArrayProperty("tools").addObject()));
         ArrayNode messages = request.putArray("messages");
         messages.addObject()
