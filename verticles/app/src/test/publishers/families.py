@@ -704,7 +704,14 @@ family(
 family(
     "modern-bert",
     "modernbert",
-    dict(num_hidden_layers=4, hidden_size=64, num_key_value_heads=4, local_attention=128, cls_token_id=257, sep_token_id=257),
+    dict(
+        num_hidden_layers=4,
+        hidden_size=64,
+        num_key_value_heads=4,
+        local_attention=128,
+        cls_token_id=257,
+        sep_token_id=257,
+    ),
     dict(local_attention=112),
     embeds=True,
     published=dict(global_attn_every_n_layers=3, layer_norm_eps=1e-5),
@@ -713,7 +720,9 @@ FAMILIES["modern-bert-silu"] = replace(
     FAMILIES["modern-bert"], settings=FAMILIES["modern-bert"].settings | dict(hidden_activation="silu")
 )
 
-family("glm4", "glm4", TWO | dict(head_dim=64) | rope(1e4, partial_rotary_factor=0.5), rope(1e5, partial_rotary_factor=0.5))
+family(
+    "glm4", "glm4", TWO | dict(head_dim=64) | rope(1e4, partial_rotary_factor=0.5), rope(1e5, partial_rotary_factor=0.5)
+)
 family(
     "cohere2",
     "cohere2",

@@ -140,7 +140,9 @@ def save(folder, family, model, tokenizer):
     if family.embeds:
         (folder / "1_Pooling").mkdir()
         (folder / "1_Pooling/config.json").write_text(json.dumps({"pooling_mode": "mean"}))
-        (folder / "modules.json").write_text(json.dumps([{"type": "sentence_transformers.models.Pooling", "path": "1_Pooling"}]))
+        (folder / "modules.json").write_text(
+            json.dumps([{"type": "sentence_transformers.models.Pooling", "path": "1_Pooling"}])
+        )
 
 
 def make(folder, name):

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -45,17 +46,25 @@ final class PublishersIT {
     Path directory;
 
     @BeforeAll
-    static void make(@TempDir Path scratch) throws Exception {
+    static void makeAll(@TempDir Path scratch) throws Exception {
+        make(scratch, MODELS, List.of());
+    }
+
+    /** @param names none for all */
+    static void make(Path scratch, Path models, List<String> names) throws Exception {
+
         assumeTrue(Files.isDirectory(PROGRAMS), "transformers is missing; install it with .ci/install.sh transformers");
         Path log = scratch.resolve("make.log");
-        Process python = new ProcessBuilder(
-                        PROGRAMS.resolve("bin/python").toString(),
-                        "-B",
-                        Checkout.REPOSITORY
-                                .resolve("verticles/app/src/test/publishers/make.py")
-                                .toString(),
-                        PROGRAMS.resolve("converter").toString(),
-                        MODELS.toString())
+        var command = new ArrayList<>(List.of(
+                PROGRAMS.resolve("bin/python").toString(),
+                "-B",
+                Checkout.REPOSITORY
+                        .resolve("verticles/app/src/test/publishers/make.py")
+                        .toString(),
+                PROGRAMS.resolve("converter").toString(),
+                models.toString()));
+        command.addAll(names);
+        Process python = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();

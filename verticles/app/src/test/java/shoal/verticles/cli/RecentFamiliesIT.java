@@ -54,6 +54,7 @@ final class RecentFamiliesIT {
     private static final int STREAMS = 3;
     private static final int TOKENS = 2000;
     private static final int IMAGE_TOKENS = 600;
+    private static final int LOOPED_TOKENS = 990;
 
     /** Each event has three lines. After so many, the answers are well past their first checkpoint. */
     private static final int LINES_BEFORE_A_LOSS = 3 * STREAMS * 400;
@@ -113,6 +114,29 @@ final class RecentFamiliesIT {
             answers.awaitAll(LINES_BEFORE_A_LOSS);
             first.kill();
             assertRecovered(undisturbed, successor.goOn(answers), second);
+        }
+    }
+
+    /** The second stage is the loop, whose backup must have the cache of each pass. */
+    @Test
+    void anAnswerGoesOnFromTheBackupOfALoop() throws Exception {
+        PublishersIT.make(directory, directory.resolve("made"), List.of("inkling2-mini"));
+        start(Checkout.seeds(testbed, directory.resolve("made/inkling2-mini.gguf"), 3), 6);
+        Run coordinator = coordinator("first", "coordinator.drafting=false");
+        coordinator.awaitEvent("swarm_ready");
+        try (var streams =
+                new Streams(coordinator.awaitEvent("ready").path("api").asString(), LOOPED_TOKENS, true).withoutEnd()) {
+            List<String> undisturbed = streams.begin(STREAMS).texts();
+            streams.awaitSwarm(now -> Streams.in(now, "standby").size() >= 3);
+            Run loop = stages(coordinator).get(1);
+            long earlier = backupsOf(loop);
+            Streams.UnderWay answers = streams.begin(STREAMS);
+            while (backupsOf(loop) < earlier + STREAMS) {
+                answers.awaitAll(3 * STREAMS * 16);
+            }
+            loop.process.destroyForcibly();
+            assertRecovered(undisturbed, answers.told(), coordinator);
+            assertTrue(streams.counter("shoal_copied_positions_total") >= 256, coordinator::said);
         }
     }
 
