@@ -221,9 +221,17 @@ public final class ChatFormat {
                         form.thoughtOpen().text(),
                         form.thoughtClose().text(),
                         form.thoughtClose().signs(),
-                        spell(form.thoughtClose()),
+                        spell(asWritten(form.thoughtClose())),
                         open.subList(0, telling + 1))
                 .before(grammar, tokenizer);
+    }
+
+    /** On a line of its own, where the template has it so. Behind a marker in mid-line, trained SmolLM3 repeats the question. */
+    private Marker asWritten(Marker close) {
+        String source = template().source();
+        return source.contains("\n" + close.text()) || source.contains("\\n" + close.text())
+                ? Marker.of("\n" + close.text())
+                : close;
     }
 
     /** Without the spaces that SentencePiece puts before a text and behind each control token. */

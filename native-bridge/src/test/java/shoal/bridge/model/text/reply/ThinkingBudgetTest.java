@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.model.sampling.Sampler;
@@ -134,6 +135,16 @@ class ThinkingBudgetTest {
         assertCutAtTheBudget(reply);
         assertEquals("9", reply.text());
         assertEquals(new Reply("", "9", List.of()), new Brooder(family, List.of(), null, 0).answer());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"HuggingFaceTB-SmolLM3-3B, true", "Qwen-Qwen3-0.6B, true", "deepseek-ai-DeepSeek-V3.1, false"})
+    void theMarkerBeginsALineWhereTheTemplateHasItSo(String template, boolean onALine) {
+        Family family = Family.published(template);
+        assertEquals(
+                (onALine ? "\n" : "") + "</think>",
+                family.text(new Brooder(family, List.of(), null, BUDGET).closing)
+                        .stripTrailing());
     }
 
     @ParameterizedTest
