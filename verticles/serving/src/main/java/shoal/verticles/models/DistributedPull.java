@@ -4,13 +4,15 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
+import java.util.function.ToLongFunction;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
-import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerBytes;
+import shoal.codec.internal.gguf.LayerLoop;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
@@ -72,12 +74,11 @@ final class DistributedPull {
                             + " has to be divided, and a private swarm's owner keeps its first and last layers. Start the owner's machine.");
         }
         var sizes = new HashMap<List<LayerRange>, Long>();
-        List<ModelFiles.Share> shares = new SharePlanner(
-                        Architectures.config(header).layers(),
-                        layers -> sizes.computeIfAbsent(
-                                layers, _ -> piecesOf(layers).sizeIn(pieces)),
-                        isPrivate)
-                .plan(machines.stream()
+        List<ModelFiles.Share> shares = divide(
+                LayerLoop.units(header),
+                layers -> sizes.computeIfAbsent(layers, _ -> piecesOf(layers).sizeIn(pieces)),
+                isPrivate,
+                machines.stream()
                         .map(seen -> new SharePlanner.Disk(
                                 seen.member().id(),
                                 seen.report().roomBytes(),
@@ -90,9 +91,27 @@ final class DistributedPull {
                             .map(seen -> DiskSpaceCheck.format(seen.report().roomBytes()) + " on "
                                     + seen.member().name())
                             .collect(Collectors.joining(", "))
+                    + (LayerLoop.of(header) instanceof LayerLoop loop ? "; " + loop : "")
                     + ". Remove a model (shoal rm), allow more (shoal config set disk), or add a machine.");
         }
         return shares;
+    }
+
+    /** Cuts only between units, since a machine could compute nothing with a part of a loop. */
+    static List<ModelFiles.Share> divide(
+            List<LayerRange> units,
+            ToLongFunction<List<LayerRange>> bytes,
+            boolean isPrivate,
+            List<SharePlanner.Disk> disks) {
+        UnaryOperator<LayerRange> layers = run -> new LayerRange(
+                units.get(run.first()).first(), units.get(run.last()).last());
+        return new SharePlanner(
+                        units.size(),
+                        runs -> bytes.applyAsLong(runs.stream().map(layers).toList()),
+                        isPrivate)
+                .plan(disks).stream()
+                        .map(share -> new ModelFiles.Share(share.machine(), layers.apply(share.layers())))
+                        .toList();
     }
 
     /** With twice the header, which a fetch may take before it knows the header's length. */
