@@ -125,7 +125,7 @@ final class RecentFamiliesIT {
         Run coordinator = coordinator("first", "coordinator.drafting=false");
         coordinator.awaitEvent("swarm_ready");
         try (var streams =
-                new Streams(coordinator.awaitEvent("ready").path("api").asString(), LOOPED_TOKENS, true).withoutEnd()) {
+                new Streams(coordinator.awaitEvent("ready").path("api").asString(), LOOPED_TOKENS).ignoringEnd()) {
             List<String> undisturbed = streams.begin(STREAMS).texts();
             streams.awaitSwarm(now -> Streams.in(now, "standby").size() >= 3);
             Run loop = stages(coordinator).get(1);

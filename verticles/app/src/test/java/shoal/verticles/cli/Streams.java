@@ -147,6 +147,12 @@ final class Streams implements AutoCloseable {
         return this;
     }
 
+    /** The same for any vocabulary. */
+    Streams ignoringEnd() {
+        moreFields = ",\"ignore_eos\":true";
+        return this;
+    }
+
     Streams about(String prompt) {
         prompts = _ -> prompt;
         return this;
