@@ -2,6 +2,7 @@ package shoal.codec.serving.world;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -65,6 +66,10 @@ final class SimNode {
     }
 
     final Set<LayerRange> loaded = new TreeSet<>();
+
+    /** Counts the unloads of each range, since one also ends a load that still runs, as on a real node. */
+    private final Map<LayerRange, Integer> unloads = new HashMap<>();
+
     final Leases leases = new Leases();
 
     /** The newest that a coordinator has named. */
@@ -118,8 +123,11 @@ final class SimNode {
         long ticket = wish.ticket();
         Violation.unless(model.parts.allows(host.id, layers), "a stranger is given private layers");
         boolean isStored = model.stored(host).nextClearBit(layers.first()) > layers.last();
+        int unloadsBefore = unloads.getOrDefault(layers, 0);
         Runnable open = () -> {
-            if (!isStored && host.fullDisks > 0) {
+            if (unloads.getOrDefault(layers, 0) != unloadsBefore) {
+                reply.accept(new UpkeepInput.NotLoaded(ticket, "it was cancelled", ErrorCode.CANCELLED));
+            } else if (!isStored && host.fullDisks > 0) {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s disk is full", ErrorCode.INTERNAL));
             } else if (!loaded.contains(layers)
                     && account(layers).longestContext(MemoryAccount.LEAST_CONTEXT) < MemoryAccount.LEAST_CONTEXT) {
@@ -188,6 +196,7 @@ final class SimNode {
 
     void unload(LayerRange layers) {
         loaded.remove(layers);
+        unloads.merge(layers, 1, Integer::sum);
         cluster.transfers.cancel(host, layers);
         backups.unload(layers);
         drop(

@@ -86,7 +86,8 @@ class ClusterSimTest {
                 910702,
                 911586,
                 7001763,
-                7001850
+                7001850,
+                270106584
             })
     @Tag("deep")
     void everyPromiseHoldsAtRealSize(long seed) {
