@@ -184,7 +184,9 @@ final class ToolPrompt {
     private Map<Object, @Nullable Object> rewritten(Map<?, ?> given, boolean afterCall) {
         Map<Object, @Nullable Object> message = new LinkedHashMap<>(given);
         if (!writesCalls && message.remove("tool_calls") instanceof List<?> calls && !calls.isEmpty()) {
-            append(message, form.write(calls.stream().map(ToolPrompt::call).toList(), this::hide));
+            ToolCallSyntax here =
+                    text(message).isBlank() || !form.afterText().exists() ? form : form.openedBy(form.afterText());
+            append(message, here.write(calls.stream().map(ToolPrompt::call).toList(), this::hide));
         }
         if (!(afterCall ? showsResults : showsLoneResults) && "tool".equals(message.get("role"))) {
             if (samples.showsObservations()) {
