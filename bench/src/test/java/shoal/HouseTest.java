@@ -402,7 +402,7 @@ class HouseTest {
                 "bridge.model.text",
                 "codec.base",
                 "codec.gguf");
-        may("bridge.convert", "codec.wire");
+        may("bridge.convert", "bridge.generate", "codec.wire");
         may("verticles.hub", "codec.wire");
         may("verticles.api.ollama", "codec.wire");
         may("verticles.launcher", "codec.gguf", "codec.member", "bridge.model.text", "bridge.model.text.jinja");
@@ -897,7 +897,7 @@ class HouseTest {
         may("bench.scale", "bench.report", "codec.base", "codec.dht.world", "codec.swarm.world", "codec.wire");
         may("bench.scale", "verticles.bus", "verticles.dht", "verticles.identity", "verticles.quic");
         may("bench.serving", "bench.race", "bench.report", "bridge.make", "verticles.cli", "verticles.config");
-        may("bench.serving", "verticles.cli.files", "verticles.lab", "codec.base", "codec.gguf");
+        may("bench.serving", "verticles.cli.files", "verticles.lab", "bridge.model", "codec.base", "codec.gguf");
         may("bench.race", "verticles.cli.files", "verticles.lab");
         may("bench.race", "bridge.kernel.ffm", "bridge.kernel.host", "bridge.kernel.scalar", "bridge.library");
         may("bench.micro", "bench.report", "bridge.hash", "bridge.kernel", "codec.gguf", "codec.metainfo");

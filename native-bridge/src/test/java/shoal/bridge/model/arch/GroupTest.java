@@ -277,7 +277,6 @@ class GroupTest {
 
     @TestFactory
     @Tag("deep")
-    @Tag("publishers")
     Stream<DynamicTest> theOtherFamiliesDoSoToo() throws Exception {
         return Publishers.withoutRecipes().stream()
                 .map(name -> DynamicTest.dynamicTest(name, () -> {
