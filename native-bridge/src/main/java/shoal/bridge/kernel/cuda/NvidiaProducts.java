@@ -36,7 +36,7 @@ final class NvidiaProducts implements ProductKernels {
 
     /** Whether matrices have no kernel here but the common ones. */
     private static boolean isOdd(GgmlType type, int columns) {
-        return isHalf(type) && columns % TENSOR_COLUMNS != 0;
+        return type == GgmlType.F8_E4M3 || isHalf(type) && columns % TENSOR_COLUMNS != 0;
     }
 
     private static boolean isHalf(GgmlType type) {
