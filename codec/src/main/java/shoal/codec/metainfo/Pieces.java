@@ -7,7 +7,7 @@ import shoal.codec.base.Bounds;
  * 52). Pieces and blocks are numbered from 0 over the whole file.
  *
  * @param length of the file in bytes, 1..{@link #MAX_LENGTH}
- * @param pieceLength a power of two of {@link #BLOCK_SIZE}..{@link #MAX_PIECE_LENGTH}
+ * @param pieceLength whole blocks, up to {@link #MAX_PIECE_LENGTH}. A hash tree needs a power of two, which only a v1 torrent may lack
  */
 public record Pieces(long length, int pieceLength) {
     public static final int BLOCK_SIZE = 16_384;
@@ -26,8 +26,8 @@ public record Pieces(long length, int pieceLength) {
     public Pieces {
         Bounds.requireRange("file length", length, 1, MAX_LENGTH);
         Bounds.requireRange("piece length", pieceLength, BLOCK_SIZE, MAX_PIECE_LENGTH);
-        if (Integer.bitCount(pieceLength) != 1) {
-            throw new IllegalArgumentException("piece length is " + pieceLength + ", allowed are powers of two");
+        if (pieceLength % BLOCK_SIZE != 0) {
+            throw new IllegalArgumentException("piece length is " + pieceLength + ", allowed are multiples of 16 KiB");
         }
         long count = Math.ceilDiv(length, (long) pieceLength);
         Bounds.requireRange("piece count", count, 1, Integer.MAX_VALUE / 32);

@@ -74,7 +74,7 @@ public final class TorrentInfo {
         boolean hasV1 = !hasV2 || info.get("pieces") != null || info.get("files") != null || info.get("length") != null;
         int pieceLength = (int) info.requiredInt(
                 "piece length", Pieces.BLOCK_SIZE, hasV2 ? Pieces.MAX_PIECE_LENGTH : MAX_V1_PIECE_LENGTH);
-        if (Integer.bitCount(pieceLength) != 1) {
+        if (hasV2 && Integer.bitCount(pieceLength) != 1) {
             throw new MalformedException("'piece length' is " + pieceLength + ", allowed are powers of two");
         }
         name = Torrent.displayName(

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -344,5 +345,23 @@ class TorrentTest {
         }
         Path path = Shared.path("testdata/torrents/" + name);
         return Files.readAllBytes(path);
+    }
+
+    @Test
+    void onlyAV1TorrentMayHavePiecesOfAnyNumberOfBlocks() {
+        IntFunction<byte[]> info = pieceLength -> Bencode.Dict.of(Map.of(
+                        "length",
+                        new Bencode.Int(100_000),
+                        "name",
+                        Bencode.Bytes.ofText("a.gguf"),
+                        "piece length",
+                        new Bencode.Int(pieceLength),
+                        "pieces",
+                        Bencode.Bytes.of(new byte[60])))
+                .encode();
+        assertEquals(
+                new Pieces(100_000, 48 << 10),
+                TorrentInfo.parse(info.apply(48 << 10)).pieces());
+        assertThrows(MalformedException.class, () -> TorrentInfo.parse(info.apply(40_000)));
     }
 }

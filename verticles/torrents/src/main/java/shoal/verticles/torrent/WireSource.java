@@ -117,7 +117,7 @@ final class WireSource implements TorrentPeer {
         this.fetch = fetch;
         this.span = span;
         context = swarm.network.vertx.getOrCreateContext();
-        unitBytes = Math.min(span.stored().pieceLength(), MAX_UNIT_BYTES);
+        unitBytes = Math.min(Integer.lowestOneBit(span.stored().pieceLength()), MAX_UNIT_BYTES);
         told = span.storedPieces(peerHas);
         name = session.toString();
         fetch.joined(this, (BitSet) told.clone());

@@ -40,10 +40,12 @@ final class BulkUploads {
     private final Runnable stopListening;
     private long underWay;
 
-    /** Pieces that are larger or more than these go by the classic wire. */
+    /** Pieces that are larger or more than these, or that its chunks do not divide, go by the classic wire. */
     static boolean canServe(SharedFile file) {
         Pieces pieces = file.metainfo().pieces();
-        return pieces.pieceLength() <= MAX_PIECE && pieces.count() <= MAX_PIECES;
+        return pieces.pieceLength() <= MAX_PIECE
+                && Integer.bitCount(pieces.pieceLength()) == 1
+                && pieces.count() <= MAX_PIECES;
     }
 
     /** @param readBytes neighbouring pieces are read together up to this size */
