@@ -146,10 +146,15 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
         String classPath = Stream.of("java.class.path", "jdk.module.path")
                 .map(name -> System.getProperty(name, ""))
                 .filter(path -> !path.isEmpty())
+                .flatMap(path -> Stream.of(path.split(File.pathSeparator, -1)))
+                .map(entry -> new File(entry).getAbsolutePath())
                 .collect(Collectors.joining(File.pathSeparator));
         command.addAll(List.of("-cp", classPath, TrialMain.class.getName()));
         command.addAll(question);
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
+        if (!new File("").getAbsoluteFile().isDirectory()) { // No JVM starts in a deleted folder.
+            builder.directory(new File(System.getProperty("java.home")));
+        }
         builder.environment().putAll(environment);
         // Naming the installation in GgmlFiles.VARIABLE would let the child load what was passed over here.
         builder.environment().put(GgmlFiles.VARIABLE, environment.getOrDefault(GgmlFiles.VARIABLE, ""));

@@ -1,5 +1,6 @@
 package shoal.verticles.document;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -10,6 +11,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The one reader of attached files, for the APIs, the page and the terminal.
@@ -44,6 +47,13 @@ public final class DocumentReader {
         };
     }
 
+    /** The child gets another working directory. No JVM starts in a deleted one, and a machine may outlive that of its start. */
+    private static String classPath() {
+        return Stream.of(System.getProperty("java.class.path").split(File.pathSeparator, -1))
+                .map(entry -> new File(entry).getAbsolutePath())
+                .collect(Collectors.joining(File.pathSeparator));
+    }
+
     static Document inProcess(byte[] file, Pages chosen, Duration limit, int heapMib)
             throws IOException, InterruptedException {
         var builder = new ProcessBuilder(
@@ -61,9 +71,10 @@ public final class DocumentReader {
                         "-Dorg.apache.commons.logging.LogFactory=org.apache.commons.logging.impl.LogFactoryImpl",
                         "-Dorg.apache.commons.logging.Log=org.apache.commons.logging.impl.NoOpLog",
                         "-cp",
-                        System.getProperty("java.class.path"),
+                        classPath(),
                         ReaderMain.class.getName(),
                         chosen.typed())
+                .directory(new File(System.getProperty("java.home")))
                 .redirectError(Redirect.DISCARD);
         // They may start agents, or set another heap.
         builder.environment().keySet().removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
