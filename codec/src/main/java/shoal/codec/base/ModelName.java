@@ -1,5 +1,6 @@
 package shoal.codec.base;
 
+import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
@@ -7,7 +8,9 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import shoal.codec.internal.Internal;
 
 /**
  * A model's name as somebody has typed it. Commands, routes and the list of models all ask here which model it means:
@@ -27,6 +30,16 @@ public record ModelName(String typed) {
 
     private static final Pattern HUB_OWNER =
             Pattern.compile("(?i)(?:\\w+://)?(?:www\\.)?(?:hf|huggingface)\\.co/([^/]+)/");
+    /** The parameters that sign an address for a while: those of S3 and its likes, Google's storage, Azure and CloudFront. */
+    private static final Pattern SIGNING = Pattern.compile(
+            "(?i)x-(amz|goog|oss)-.*|response-content-.*|signature|expires|policy|key-pair-id|(aws|oss)accesskeyid|googleaccessid"
+                    + "|sig|s[eprstv]|s(ip|pr|rt)|sk(oid|tid|[estv])|rsc[cdelt]");
+
+    private static final Pattern SIGNED = Pattern.compile("(?i)(^|&)((x-\\w+-)?signature|sig)=");
+
+    /** These say how a file is sent, and not which. */
+    private static final Pattern MANNER = Pattern.compile("(?i)(download|dl|raw)(=(true|1))?");
+
     private static final Pattern TYPE = Pattern.compile("[-._](i?q\\d\\w*|b?f16|f32|(?:mx|nv)fp4)");
 
     /** A model, as far as its names go. */
@@ -43,20 +56,74 @@ public record ModelName(String typed) {
         return withoutSecrets(typed);
     }
 
+    /**
+     * The name that tells this address from others with another query: {@link #shown}, a tilde, and a hash that gives no secret away. A model
+     * that was pulled from a web address has it among its names.
+     *
+     * @hidden
+     */
+    @Internal
+    public String qualified() {
+        return shown() + "~"
+                + Hash256.sha256(query().getBytes(StandardCharsets.UTF_8)).toShortHex();
+    }
+
+    /**
+     * Whether it is an address whose query may choose the file.
+     *
+     * @hidden
+     */
+    @Internal
+    public boolean hasQuery() {
+        return !query().isEmpty();
+    }
+
+    /** The parameters that may choose the file, in one order. */
+    private String query() {
+        String address = LinkText.clean(typed).replaceFirst("(?s)#.*", "");
+        if (!ADDRESS.matcher(address).lookingAt() || !address.contains("?")) {
+            return "";
+        }
+        String query = address.substring(address.indexOf('?') + 1);
+        boolean isSigned = SIGNED.matcher(query).find();
+        return Stream.of(query.split("&"))
+                .filter(each -> !MANNER.matcher(each).matches()
+                        && !(isSigned
+                                && SIGNING.matcher(each.replaceFirst("(?s)=.*", ""))
+                                        .matches()))
+                .sorted()
+                .collect(Collectors.joining("&"));
+    }
+
+    /** Whether the model was pulled from this address with another query. */
+    private boolean excludes(Named model) {
+        String start = plain(shown()) + "~";
+        return hasQuery()
+                && model.otherNames().stream().anyMatch(name -> plain(name).startsWith(start))
+                && model.otherNames().stream().noneMatch(name -> areSame(name, qualified()));
+    }
+
     /** The model that has this name. A listed name wins over another model's other name. */
     public <T extends Named> Optional<T> among(Collection<T> models) {
         String shown = shown();
-        return Stream.<Predicate<String>>of(typed::equals, name -> areSame(name, typed), name -> areSame(name, shown))
+        String whole = hasQuery() ? qualified() : shown;
+        return Stream.<Predicate<String>>of(
+                        typed::equals,
+                        name -> areSame(name, typed),
+                        name -> areSame(name, whole),
+                        name -> areSame(name, shown))
                 .flatMap(isIt -> Stream.concat(
                         models.stream().filter(model -> isIt.test(model.name())),
                         models.stream()
                                 .filter(model -> model.otherNames().stream().anyMatch(isIt))))
+                .filter(model -> whole.equals(shown) || !excludes(model))
                 .findFirst();
     }
 
     /** As {@link #among}, or else the model whose name is this one and {@code .gguf}. */
     public <T extends Named> Optional<T> amongFiles(Collection<T> models) {
-        return among(models).or(() -> new ModelName(plain(typed) + ".gguf").among(models));
+        return among(models)
+                .or(() -> hasQuery() ? Optional.empty() : new ModelName(plain(typed) + ".gguf").among(models));
     }
 
     /** As {@link #amongFiles}, or else all models that it may be short for. It may leave out folders and the type, and contradict neither. */
@@ -77,7 +144,7 @@ public record ModelName(String typed) {
 
     private <T extends Named> List<T> withStem(Collection<T> models, Predicate<String> isIt) {
         return models.stream()
-                .filter(model -> !hasOtherPublisher(model.name()))
+                .filter(model -> !hasOtherPublisher(model.name()) && !excludes(model))
                 .filter(model -> Stream.concat(Stream.of(model.name()), model.otherNames().stream())
                         .map(ModelName::stem)
                         .anyMatch(isIt))

@@ -33,7 +33,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
      * @param sourceBytes that Shoal downloaded to convert it
      * @param linkedBytes in files of the user or of other programs
      * @param owedBytes what its share still lacks
-     * @param trouble why its share does not arrive; else empty
+     * @param trouble why its share does not arrive, or with nothing owed, which folder of it is missing; else empty
      */
     public record Held(
             Hash256 root,

@@ -2,12 +2,14 @@ package shoal.codec.models;
 
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
+import shoal.codec.internal.Internal;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
@@ -94,6 +96,19 @@ public record ModelEntry(
 
     public boolean isCopy() {
         return !source.equals(name);
+    }
+
+    /**
+     * A new entry that also answers to these names.
+     *
+     * @hidden
+     */
+    @Internal
+    public ModelEntry alsoNamed(List<String> others) {
+        List<String> all =
+                Stream.concat(Stream.of(name), others.stream()).distinct().toList();
+        return new ModelEntry(
+                name, stamp, revision, state, file, source, preset.withNames(all), withheld, files, sourcesFreed);
     }
 
     /** @param found null while a file that has changed is hashed anew */

@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Machine;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
 
 /**
  * The pulls of one machine. Of several members that begin the same pull, one goes on. A pull ends when the list has its result or a later
@@ -83,6 +84,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         long waitsUntilNanos = Long.MAX_VALUE;
         boolean hasFiles;
         boolean hasYielded;
+        boolean keepsFailure;
 
         Run(Input.Begin begin) {
             this.begin = begin;
@@ -125,6 +127,16 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
     /** As {@link ModelName#plain} gives them. */
     public Set<String> runningNames() {
         return open().map(run -> ModelName.plain(run.begin.name)).collect(Collectors.toSet());
+    }
+
+    /**
+     * No client follows this run, so its failure is to stay in the reports, however early it comes. Call it before the run ends.
+     *
+     * @hidden
+     */
+    @Internal
+    public void keepFailure(long run) {
+        run(run).keepsFailure = true;
     }
 
     public long promisedBytes() {
@@ -201,7 +213,10 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
             // One that was refused, as for a misspelt name, has at most a checkpoint's small files, and leaves no
             // trace.
             if (!run.begin.isResumed && run.promisedBytes == 0 || !run.hasFiles) {
-                forget(end.run);
+                effects.add(new Effect.Forget(end.run));
+                if (!run.keepsFailure) {
+                    runs.remove(end.run);
+                }
             }
         }
         effects.add(new Effect.Over(end.run, hasFailed ? end.failure : ""));

@@ -128,17 +128,27 @@ public record Survey(ModelList list, List<Seen> machines) {
                     size,
                     missing);
         }
+        String lost = LOST;
         for (Seen seen : machines) {
-            String trouble =
-                    seen.report.of(files.root()).map(DiskReport.Held::trouble).orElse("");
-            if (seen.isOn && !trouble.isEmpty() && hasHashTree(files)) {
-                return new Standing(
-                        State.FAILED, seen.member.name() + " cannot get its share: " + trouble, 0, size, List.of());
+            if (seen.isOn
+                    && seen.report.of(files.root()).orElse(null) instanceof DiskReport.Held held
+                    && !held.trouble().isEmpty()) {
+                if (held.owedBytes() == 0) {
+                    lost = "its files were changed, moved or deleted, or their disk is unplugged: on "
+                            + seen.member.name() + ", " + held.trouble() + ". Pull it again.";
+                } else if (hasHashTree(files)) {
+                    return new Standing(
+                            State.FAILED,
+                            seen.member.name() + " cannot get its share: " + held.trouble(),
+                            0,
+                            size,
+                            List.of());
+                }
             }
         }
         return owed > 0 && hasHashTree(files)
                 ? new Standing(State.PULLING, whySharesTakeTime(files), Math.max(0, size - owed), size, List.of())
-                : new Standing(State.INCOMPLETE, LOST, 0, size, List.of());
+                : new Standing(State.INCOMPLETE, lost, 0, size, List.of());
     }
 
     private Stream<DiskReport.Held> heldNow(Hash256 root) {

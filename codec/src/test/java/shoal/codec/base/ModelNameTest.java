@@ -1,11 +1,15 @@
 package shoal.codec.base;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.residency.ModelCard;
+import shoal.codec.wire.ModelPreset;
 
 class ModelNameTest {
     private record Model(String name, List<String> otherNames) implements ModelName.Named {}
@@ -67,5 +71,33 @@ class ModelNameTest {
     })
     void onlyAnAddressHasSecrets(String typed, String shown) {
         assertEquals(shown, new ModelName(typed).toString());
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+        id=1&v=2                                | v=2&id=1#top                          | true
+        id=1&download=true                      | id=1                                  | true
+        X-Amz-Signature=a&X-Amz-Date=1          | X-Amz-Signature=b&X-Amz-Date=2        | true
+        sv=1&se=2&sp=r&sig=a                    | sv=1&se=3&sp=r&sig=b                  | true
+        versionId=1&X-Amz-Signature=a           | versionId=2&X-Amz-Signature=a         | false
+        id=a                                    | id=A                                  | false
+        token=secret1                           | token=secret2                         | false
+        st=1                                    | st=2                                  | false
+        """)
+    void anAddressMeansAPulledModelUnlessItsQueryChoosesAnotherFile(String pulled, String typed, boolean isSame) {
+        String address = "https://files.example/download";
+        String qualified = new ModelName(address + "?" + pulled).qualified();
+        assertTrue(qualified.matches(address + "~\\p{XDigit}{8}"), qualified);
+        var model =
+                new ModelCard("a.gguf", true, true, ModelFacts.UNKNOWN, ModelPreset.named(List.of(address, qualified)));
+        assertEquals(
+                isSame,
+                !new ModelName(address + "?" + typed).candidates(List.of(model)).isEmpty());
+        assertTrue(new ModelName(address).among(List.of(model)).isPresent());
+
+        var earlier = new ModelCard("a.gguf", true, true, ModelFacts.UNKNOWN, ModelPreset.named(List.of(address)));
+        assertTrue(
+                new ModelName(address + "?" + typed).among(List.of(earlier)).isPresent(),
+                "a stored name keeps its meaning");
     }
 }

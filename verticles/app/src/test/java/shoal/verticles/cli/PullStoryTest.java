@@ -19,9 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Base64;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,15 +35,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
-import shoal.codec.gguf.Gguf;
-import shoal.codec.gguf.GgufWriter;
-import shoal.codec.gguf.MetadataValue;
-import shoal.codec.gguf.TensorInfo;
 import shoal.codec.models.ModelEntry;
 import shoal.verticles.TinyModels;
 import shoal.verticles.config.Home;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.hub.ModelPreview;
 import shoal.verticles.hub.SmallCheckpoint;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;
@@ -485,26 +478,9 @@ final class PullStoryTest {
 
     /** The bundled model in two parts, as the hub has all large ones. */
     private void publishAsSet() throws IOException {
-        byte[] model = Files.readAllBytes(Checkout.MODEL);
-        Gguf whole = ModelPreview.of(Checkout.MODEL).header();
-        int count = whole.tensors().size();
-        for (int part = 0; part < 2; part++) {
-            var keys = new LinkedHashMap<String, MetadataValue>(part == 0 ? whole.metadata() : Map.of());
-            keys.put("split.no", new MetadataValue.UInt16(part));
-            keys.put("split.count", new MetadataValue.UInt16(2));
-            List<TensorInfo> tensors = whole.tensors().subList(part * count / 2, (part + 1) * count / 2);
-            var written = GgufWriter.write(keys, tensors);
-            byte[] file = Arrays.copyOf(written.header(), (int) written.fileSize());
-            for (int i = 0; i < tensors.size(); i++) {
-                System.arraycopy(
-                        model,
-                        (int) whole.fileOffset(tensors.get(i)),
-                        file,
-                        (int) written.gguf().fileOffset(written.gguf().tensors().get(i)),
-                        (int) tensors.get(i).sizeBytes());
-            }
-            hub.files.put("tales-Q8_0-0000" + (part + 1) + "-of-00002.gguf", file);
-        }
+        List<byte[]> parts = SplitSets.of(Checkout.MODEL);
+        hub.files.put("tales-Q8_0-00001-of-00002.gguf", parts.getFirst());
+        hub.files.put("tales-Q8_0-00002-of-00002.gguf", parts.getLast());
     }
 
     /** A computer whose cache of the hub is easy to find. */

@@ -26,12 +26,21 @@ final class CacheLock {
                 .toRealPath();
         synchronized (MONITORS.computeIfAbsent(folder.resolve(file.getFileName()), _ -> new Object())) {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-                if (channel.tryLock() == null) {
+                if (isTaken(channel)) {
                     onWait.run();
                     channel.lock();
                 }
                 work.run();
             }
+        }
+    }
+
+    /** Some network shares have no locks. Two processes may then write one file at once, which its hash finds out. */
+    private static boolean isTaken(FileChannel channel) {
+        try {
+            return channel.tryLock() == null;
+        } catch (IOException noLocks) {
+            return false;
         }
     }
 }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import shoal.verticles.disk.MissingDisk;
 
 /** The bytes that a job will write, added up for each file system. */
 public final class DiskSpaceCheck {
@@ -31,6 +32,9 @@ public final class DiskSpaceCheck {
 
     /** The nearest folder on the way to this one that exists. It throws if nothing can be made there. */
     static Path writableAncestor(Path folder) throws IOException {
+        if (MissingDisk.behind(folder) instanceof String why) {
+            throw new IOException(why);
+        }
         Path existing = folder.toAbsolutePath();
         while (!Files.exists(existing)) {
             existing = Objects.requireNonNull(existing.getParent());

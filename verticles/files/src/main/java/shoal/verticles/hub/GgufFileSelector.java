@@ -15,21 +15,39 @@ final class GgufFileSelector {
     /** Prism ML's name for llama.cpp's Q2_0. Beside it, a file that is named Q2_0 is for their fork. */
     private static final String TERNARY = "Q2_G64";
 
-    /** Without a tag the first of these that exists is taken. */
-    private static final List<String> PREFERRED = List.of(
-            "Q4_K_M",
-            "Q4_K_S",
-            "Q4_0",
-            "Q5_K_M",
-            "Q5_K_S",
-            "Q6_K",
-            "Q8_0",
-            TERNARY,
-            "Q2_0_G64",
-            "Q1_0",
-            "BF16",
-            "F16",
-            "F32");
+    private static final List<String> UNQUANTISED = List.of("BF16", "F16", "F32");
+
+    /** Without a tag the first of these that exists is taken. Unsloth's mix of a type comes right after that type. */
+    private static final List<String> PREFERRED = Stream.concat(
+                    Stream.of(
+                                    "Q4_K_M",
+                                    "Q4_K_S",
+                                    "Q4_0",
+                                    "Q4_K_XL",
+                                    "Q4_K_L",
+                                    "IQ4_XS",
+                                    "IQ4_NL",
+                                    "Q4_1",
+                                    "MXFP4",
+                                    "MXFP4_MOE",
+                                    "NVFP4",
+                                    "Q5_K_M",
+                                    "Q5_K_S",
+                                    "Q5_K_XL",
+                                    "Q5_K_L",
+                                    "Q5_0",
+                                    "Q5_1",
+                                    "Q6_K",
+                                    "Q6_K_XL",
+                                    "Q6_K_L",
+                                    "Q8_0",
+                                    "Q8_K_XL",
+                                    TERNARY,
+                                    "Q2_0_G64",
+                                    "Q1_0")
+                            .flatMap(type -> Stream.of(type, "UD-" + type)),
+                    UNQUANTISED.stream())
+            .toList();
 
     private static final Pattern QUANTISATION = Pattern.compile(
             "(?i)(?<![a-z0-9])((UD-)?[IPT]?Q\\d(_(\\d|K|NL|G(64|128)|X{0,2}[SML])){0,3}|BF16|FP?(16|32)|MXFP4(_MOE)?|NVFP4|FP?8(_E4M3)?)(?![a-z0-9])");
@@ -94,6 +112,11 @@ final class GgufFileSelector {
                     .map(this::quantisedAs)
                     .filter(found -> oneModel && !found.isEmpty())
                     .findFirst()
+                    // Between 16 bits and three or fewer, only the user can choose.
+                    .filter(found -> !UNQUANTISED.contains(quantisation(found.getFirst()))
+                            || models.stream()
+                                    .map(GgufFileSelector::quantisation)
+                                    .allMatch(type -> type.isEmpty() || UNQUANTISED.contains(type)))
                     .orElse(models);
         }
         String file = firstPart(tag);

@@ -67,6 +67,10 @@ record HubAddress(String repository, String revision, String path, String tag) {
         return name.matches("(?i)https?://.*") && !host(name, endpoint).lookingAt();
     }
 
+    static boolean namesFileInQuery(String text) {
+        return FILE_IN_QUERY.matcher(text).find();
+    }
+
     private static Matcher host(String name, String endpoint) {
         return Pattern.compile("(?i)hf://(models/)?|(https?://)?((www\\.)?(hf|huggingface)\\.co|"
                         + Pattern.quote(endpoint.replaceFirst("^\\w+://", "")) + ")(/|$)")

@@ -23,6 +23,7 @@ import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.make.FileType;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.environment.Environment;
@@ -97,6 +98,16 @@ public final class ModelResolver {
     /** Whether the name is a web address that is not the hub's, which {@link #resolve} refuses. */
     public boolean isElsewhere(String name) {
         return HubAddress.isElsewhere(name, settings.endpoint());
+    }
+
+    /** Whether the name is an address that would mean another file without its query. */
+    public boolean dependsOnQuery(String name) {
+        return new ModelName(name).hasQuery() && (isElsewhere(name) || HubAddress.namesFileInQuery(name));
+    }
+
+    /** The quantisation that a file's path names; empty if it names none. */
+    public static String typeOf(String path) {
+        return GgufFileSelector.quantisation(path);
     }
 
     /**
@@ -197,6 +208,26 @@ public final class ModelResolver {
             List<String> best = ProjectorNames.candidates(String.valueOf(model.getFileName()), source.paths(), true);
             return best.isEmpty() ? List.of() : List.of(withAllParts(new ModelSubfolder(source, ""), best.getFirst()));
         });
+    }
+
+    /** The projector that {@link #projectors} would download; null if there is none, or the model is not on the hub. Nothing is downloaded. */
+    public ModelPreview.@Nullable Download publishedProjector(String name, Path model) throws IOException {
+        if (existing(name) != null
+                || isTaggedFolder(name)
+                || !name.startsWith("hf.co/") && listed(name) != null
+                || !isOnHub(name)) {
+            return null;
+        }
+        return locate(
+                        name,
+                        (source, _, _) -> source.downloads(
+                                ProjectorNames.candidates(String.valueOf(model.getFileName()), source.paths(), true)
+                                        .stream()
+                                        .limit(1)
+                                        .toList()))
+                .stream()
+                .findFirst()
+                .orElse(null);
     }
 
     /** An adapter or a draft file, which is downloaded if it lies on the hub: a GGUF file, or what {@link AdapterConverter} reads. */

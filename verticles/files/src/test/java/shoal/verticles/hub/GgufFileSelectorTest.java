@@ -34,6 +34,12 @@ class GgufFileSelectorTest {
             m-F16 m-Q2_0 m-Q2_g64                    | Q2_0    | m-Q2_g64
             m-F16 m-Q2_0 m-Q2_g64                    | q2_G64  | m-Q2_g64
             m-Q4_K_M                                 | Q4      | ''
+            m-BF16 m-UD-Q4_K_M m-UD-Q4_K_XL m-Q8_0   | ''      | m-UD-Q4_K_M
+            m-Q4_K_M m-UD-Q4_K_M                     | ''      | m-Q4_K_M
+            m-F16 m-IQ4_XS m-Q2_K                    | ''      | m-IQ4_XS
+            m-F16 m-UD-Q8_K_XL                       | ''      | m-UD-Q8_K_XL
+            m-F16 m-F32                              | ''      | m-F16
+            m-F16 m-Q3_K_M                           | ''      | m-F16 m-Q3_K_M
             """)
     void findsTheQuantisationAsPublishersNameIt(String files, String tag, String expected) {
         var choice = new GgufFileSelector(

@@ -125,6 +125,10 @@ final class DiskReconcilerDriver {
             if (isHashing) {
                 stir(false);
             }
+            if (disk.missingFolder(files.root()) instanceof Path folder) {
+                held.put(files.root(), disk.held(files.root(), 0, folder + " is missing"));
+                continue;
+            }
             held.put(
                     files.root(),
                     isHashing

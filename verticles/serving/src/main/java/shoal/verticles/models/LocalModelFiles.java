@@ -21,12 +21,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.models.DiskKeeper;
 import shoal.codec.models.DiskReport;
+import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
@@ -39,6 +41,7 @@ import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.FileLink;
 import shoal.verticles.hub.DownloadOwnership;
+import shoal.verticles.hub.MovedFiles;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.store.GgufListing;
@@ -55,6 +58,7 @@ final class LocalModelFiles {
     private final DownloadOwnership cache;
     private final PersistentJsonList<Claim> claims;
     private final PersistentJsonList<Pulled> pulled;
+    private final PersistentJsonList<PulledSource> sources;
     private final Path claimsFile;
     private final Path links;
     private final Path downloads;
@@ -102,12 +106,53 @@ final class LocalModelFiles {
         claimsFile = book.folder().resolve("files.json").toAbsolutePath();
         claims = new PersistentJsonList<>(claimsFile, Claim[].class);
         pulled = new PersistentJsonList<>(book.folder().resolve("pulled.json"), Pulled[].class);
+        sources = new PersistentJsonList<>(book.folder().resolve("sources.json"), PulledSource[].class);
         links = Files.createDirectories(book.pulledLinks());
         downloads = Files.createDirectories(book.folder().resolve("downloads")).toRealPath();
         cache = new DownloadOwnership(variables, downloads);
+        followMoves(new MovedFiles(
+                variables, Objects.requireNonNull(book.folder().toAbsolutePath().getParent())));
         for (Claim claim : claims.all()) {
             register(claim); // An earlier version has not, or the note was cleared away.
         }
+    }
+
+    private void followMoves(MovedFiles moved) throws IOException {
+        for (Claim claim : claims.all()) {
+            var paths = new ArrayList<String>();
+            for (Path file : claim.files()) {
+                paths.add(moved.now(file).toString());
+            }
+            if (!paths.equals(claim.paths)) {
+                claims.replace(
+                        claim::equals,
+                        new Claim(claim.hash, claim.name, paths, claim.caches == null ? null : cache.places(), null));
+            }
+        }
+        moved.relink(links);
+        moved.relink(store.shardsDirectory());
+    }
+
+    /** Refuses a download to a place that the store could not serve it from. */
+    void requireLinks(Path place) throws IOException {
+        FileLink.requirePossible(links, existing(place));
+    }
+
+    /** The folder that is missing, where a file has gone with its folder, as with a disk, and no piece has come again; else null. */
+    @Nullable Path missingFolder(Hash256 root) {
+        return hasOriginal(root)
+                        || store.find(root)
+                                .filter(file -> Files.exists(file.path()))
+                                .isPresent()
+                ? null
+                : claimsOf(root).stream()
+                        .flatMap(claim -> claim.files().stream().limit(1))
+                        .flatMap(file -> Stream.iterate(
+                                file.getParent(), folder -> folder != null && !Files.exists(folder), Path::getParent)
+                                .reduce((_, above) -> above)
+                                .stream())
+                        .findFirst()
+                        .orElse(null);
     }
 
     /** Notes the user's path of a pull, and returns the note of the last one under this name. */
@@ -117,6 +162,25 @@ final class LocalModelFiles {
                 .findFirst();
         pulled.replace(earlier -> earlier.name.equals(name), new Pulled(name, root.toHex(), path, false));
         return last;
+    }
+
+    void noteSource(PulledSource source) {
+        sources.replace(
+                earlier -> ModelName.areSame(earlier.name(), source.name())
+                        || book.list()
+                                .find(earlier.name())
+                                .filter(entry -> !entry.isListed())
+                                .isPresent(),
+                source);
+    }
+
+    /** Empty if another machine has pulled these weights, or an earlier version. */
+    Optional<PulledSource> sourceOf(ModelEntry entry) {
+        return sources.all().stream()
+                .filter(source -> ModelName.areSame(source.name(), entry.name())
+                        && entry.files() instanceof ModelFiles files
+                        && files.root().toHex().equals(source.hash()))
+                .findFirst();
     }
 
     private void noteIfDeleted(Hash256 root) {
@@ -249,7 +313,7 @@ final class LocalModelFiles {
                 }
             }
         } finally {
-            if (hasWhole(root)) {
+            if (hasWhole(root) || !hasOriginal(root)) { // One that is away may come back with its disk.
                 unrestored.remove(root);
             } else {
                 unrestored.add(root);
@@ -380,9 +444,11 @@ final class LocalModelFiles {
         return files.stream().mapToLong(file -> file.toFile().length()).sum();
     }
 
-    /** Tells other stores and commands to look at this store's claims before they delete. */
+    /** Tells other stores and commands to look at this store's claims before they delete. None looks into its own downloads. */
     private void register(Claim claim) throws IOException {
-        if (!claim.paths.isEmpty() && cacheOf(claim).isOwn(claim.files().getFirst())) {
+        if (!claim.paths.isEmpty()
+                && !claim.files().getFirst().startsWith(downloads)
+                && cacheOf(claim).isOwn(claim.files().getFirst())) {
             cacheOf(claim).addUser(claimsFile);
         }
     }

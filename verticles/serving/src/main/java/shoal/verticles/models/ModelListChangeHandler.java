@@ -19,6 +19,8 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.ModelChangeRequest;
+import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.progress.Progress;
 
@@ -50,12 +52,11 @@ record ModelListChangeHandler(
     }
 
     private void pull(ModelChangeRequest.Pull order, Survey before) throws IOException {
-        PullTarget name = PullTarget.of(order.name(), order.isLocal());
-        // A file of this machine may have changed since it was added, and an address's query is no part of its name.
-        SwarmModel listed = PullTarget.meansFile(name.typed())
-                        || !name.shown().equals(name.typed()) && name.typed().contains("?")
-                ? null
-                : find(name.shown()).orElse(null);
+        ModelsContext asking = host.withHubToken(order.hubToken());
+        PullTarget name = named(PullTarget.of(order.name(), order.isLocal()), before);
+        // A file of this machine may have changed since it was added.
+        SwarmModel listed =
+                PullTarget.meansFile(name.typed()) ? null : find(name.shown()).orElse(null);
         ModelEntry entry =
                 listed == null ? null : host.list().find(listed.name()).orElse(null);
         if (listed != null
@@ -63,8 +64,8 @@ record ModelListChangeHandler(
                         .map(now -> now.state() == Survey.State.READY)
                         .orElse(true)
                 && (entry == null
-                        || !new ModelUpdateCheck(host.withHubToken(order.hubToken()), line -> tell(order, line))
-                                .isOutdated(entry))) {
+                        || !new ModelUpdateCheck(asking, pulls.origins(), line -> tell(order, line))
+                                .isOutdated(entry, name))) {
             if (entry != null) {
                 confirm(entry, before, order);
             }
@@ -72,6 +73,25 @@ record ModelListChangeHandler(
             return;
         }
         follow(name, entry, before, order);
+    }
+
+    /** The first model from an address is listed without its query. One with another query gets a name of its own. */
+    private PullTarget named(PullTarget target, Survey survey) {
+        var typed = new ModelName(target.typed());
+        if (!ModelResolver.forClients(host.variables(), ResolveListener.SILENT).dependsOnQuery(target.typed())) {
+            return target;
+        }
+        String name = find(typed.qualified())
+                .map(SwarmModel::name)
+                .orElse(pulls.nameOf(typed.qualified())
+                        .orElse(
+                                find(target.shown()).isEmpty()
+                                                && survey.pullsOf(target.shown()).stream()
+                                                        .allMatch(each ->
+                                                                each.pull().failed())
+                                        ? target.shown()
+                                        : typed.qualified()));
+        return new PullTarget(target.typed(), name, target.isLocal());
     }
 
     /** A new stamp makes a model of {@code up} stay, and wins over a removal on a machine that is out of reach. */
@@ -99,9 +119,18 @@ record ModelListChangeHandler(
                     ErrorCode.MALFORMED,
                     entry.name() + " is a copy of " + entry.source() + trouble + " Pull the original.");
         }
-        PullHandle own = isComing ? null : pulls.begin(name, host.withHubToken(order.hubToken()));
+        PullHandle own = isComing && !pulls.runningNames().contains(ModelName.plain(name.shown()))
+                ? null
+                : pulls.begin(name, host.withHubToken(order.hubToken()));
         var step = Progress.step(Pulls.BEGINNING);
-        while (order.progress().test(step) || own != null) { // The machine that pulls also sees to the layers.
+        while (true) {
+            boolean isHeard = order.progress().test(step);
+            if (own != null) {
+                own.followedBy(order, isHeard);
+            }
+            if (!isHeard && (own == null || isComing)) { // The request that has begun the pull also sees to the layers.
+                return;
+            }
             LockSupport.parkNanos(FOLLOW_NANOS);
             boolean isRunning = own != null && !own.end().isDone() && !own.isCancelled();
             if (own != null) {
@@ -119,7 +148,11 @@ record ModelListChangeHandler(
             Survey survey = disks.survey();
             Survey.Standing now = standing(name.shown(), survey)
                     .orElseThrow(() -> new CommandException("the pull of " + name.shown()
-                            + " has ended: the model was removed, or another member could not get it. Pull it again."));
+                            + (survey.list()
+                                            .find(name.shown())
+                                            .equals(before.list().find(name.shown()))
+                                    ? " has failed on another member, which has told its own client why. Pull it again."
+                                    : " has ended: the model was removed.")));
             switch (now.state()) {
                 case READY -> {
                     if (weights(before, name).isPresent()
@@ -199,7 +232,12 @@ record ModelListChangeHandler(
             }
             DisplacedModels.keep(
                     host, name, files.root(), disks::survey, order.overlays().notes());
-            book.put(ModelEntry.of(name, book.stampFor(name), original.source(), preset, files));
+            ModelEntry copy = ModelEntry.of(name, book.stampFor(name), original.source(), preset, files);
+            // A model that is changed under its own name stays that of its address.
+            book.put(
+                    name.equals(original.name()) && original.state() == ModelEntry.State.PULLED
+                            ? copy.alsoNamed(original.preset().names())
+                            : copy);
         } catch (IllegalArgumentException outOfBounds) {
             throw new CommandException(ErrorCode.MALFORMED, ModelsContext.reason(outOfBounds));
         }

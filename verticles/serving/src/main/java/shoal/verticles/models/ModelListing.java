@@ -36,6 +36,9 @@ final class ModelListing {
                     entry == null ? model.name() : entry.source(),
                     model.modified(),
                     standing);
+            model.preset().names().stream()
+                    .skip(1)
+                    .forEach(name -> row.withArrayProperty("other_names").add(name));
             if (files != null) {
                 row.put("architecture", files.facts().architecture())
                         .put("has_adapter", files.overlays().adapter() != null)
@@ -57,6 +60,9 @@ final class ModelListing {
                                 pull.name(),
                                 Instant.ofEpochMilli(pull.stamp()),
                                 standing));
+            } else if (standing.state() == Survey.State.FAILED
+                    && rows.get(ModelName.plain(pull.name())) instanceof ObjectNode listed) {
+                listed.put("update_failure", standing.reason());
             }
         }
         ObjectNode json = JsonMapper.shared().createObjectNode().put("may_change", mayChange);

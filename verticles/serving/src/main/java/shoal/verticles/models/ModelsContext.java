@@ -1,5 +1,6 @@
 package shoal.verticles.models;
 
+import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 import java.util.HashMap;
@@ -16,6 +17,7 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Variable;
+import shoal.verticles.disk.MissingDisk;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.store.ModelFileStore;
@@ -63,6 +65,7 @@ record ModelsContext(
 
     static String reason(Throwable failure) {
         String reason = switch (failure) {
+            case IOException _ when MissingDisk.behind(failure) instanceof String why -> why;
             case NoSuchFileException missing -> missing.getFile() + " does not exist. Check the path.";
             case AccessDeniedException denied ->
                 "this machine's user may not use " + denied.getFile() + ". Check its permissions.";

@@ -9,6 +9,8 @@ import java.util.Optional;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import shoal.codec.base.ModelName;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Pulls;
@@ -90,6 +92,11 @@ final class PullDriver {
     private void handle(Pulls.Input input) {
         if (!stopped) {
             var known = Map.copyOf(all);
+            if (input instanceof Pulls.Input.Ended end
+                    && known.get(end.run()) instanceof PullHandle pull
+                    && pull.isDeserted()) {
+                pulls.keepFailure(end.run());
+            }
             List<Pulls.Effect> effects = List.copyOf(pulls.handle(input, System.nanoTime()));
             all.keySet().removeIf(run -> run < runs && pulls.report(run).isEmpty()); // The last may not have begun yet.
             effects.forEach(effect -> carryOut(effect, Objects.requireNonNull(known.get(effect.run()))));
@@ -126,7 +133,8 @@ final class PullDriver {
             case Pulls.Effect.Forget _ -> pull.forget();
             case Pulls.Effect.Over(long _, String failure) -> {
                 if (!failure.isEmpty()) {
-                    LOG.info("{} was not pulled: {}", pull.note().name().shown(), failure);
+                    LOG.atLevel(pull.isDeserted() ? Level.WARN : Level.INFO)
+                            .log("{} was not pulled: {}", pull.note().name().shown(), failure);
                 }
                 pull.end().complete(failure);
             }
@@ -139,6 +147,20 @@ final class PullDriver {
 
     synchronized List<DiskReport.Pull> reports() {
         return pulls.reports();
+    }
+
+    Set<String> origins() {
+        return origins;
+    }
+
+    /** The name under which this machine is pulling an address. @param address as {@link ModelName#qualified} */
+    synchronized Optional<String> nameOf(String address) {
+        return all.values().stream()
+                .map(pull -> pull.note().name())
+                .filter(name -> new ModelName(name.typed()).qualified().equals(address)
+                        && pulls.runningNames().contains(ModelName.plain(name.shown())))
+                .map(PullTarget::shown)
+                .findFirst();
     }
 
     synchronized Set<String> runningNames() {

@@ -31,10 +31,12 @@ final class PullHandle implements ResolveListener {
     private final CompletableFuture<String> end = new CompletableFuture<>();
     private final Set<String> warned = ConcurrentHashMap.newKeySet();
     private final Queue<String> untold = new ConcurrentLinkedQueue<>();
+    private final Set<Object> followers = ConcurrentHashMap.newKeySet();
     private volatile Note note;
     private volatile long unfinishedBytes;
     private volatile long busyNanos = System.nanoTime();
     private volatile boolean cancelled;
+    private volatile boolean isDeserted;
 
     /** Whether its server is known to be the right one. Until then a failure is told at once, since the name may be wrong. */
     private volatile boolean isUnderWay;
@@ -59,6 +61,7 @@ final class PullHandle implements ResolveListener {
         this.notes = notes;
         this.note = note;
         this.pulls = pulls;
+        isDeserted = isLeftOver;
         isUnderWay = isLeftOver && !note.written.isEmpty();
     }
 
@@ -82,6 +85,16 @@ final class PullHandle implements ResolveListener {
         if (cancelled) {
             throw new CancellationException();
         }
+    }
+
+    void followedBy(Object client, boolean listens) {
+        boolean _ = listens ? followers.add(client) : followers.remove(client);
+        isDeserted = followers.isEmpty();
+    }
+
+    /** Whether no client would hear of its failure. */
+    boolean isDeserted() {
+        return isDeserted;
     }
 
     /** Steps are only sampled, and the client must not miss this line. */

@@ -4,21 +4,27 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.model.ModelFile;
+import shoal.bridge.model.Presence;
 import shoal.bridge.vision.PictureInput;
 import shoal.bridge.vision.Projector;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
+import shoal.codec.base.ModelName;
+import shoal.codec.command.CommandException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
+import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
@@ -33,6 +39,9 @@ import shoal.verticles.web.PermanentFailureException;
 
 /** The task of one pull: it finds room for a model, gets its files, and describes them. It blocks. */
 final class PullTask {
+    private static final String FETCH_EACH =
+            "Get each part with shoal fetch ADDRESS --out FOLDER, and pull the first from that folder.";
+
     private final ModelsContext host;
     private final DiskReportCollector disks;
     private final PullHandle pull;
@@ -41,6 +50,12 @@ final class PullTask {
     private final ModelResolver resolver;
     private final PullTarget name;
     private final String file;
+
+    /** The entry that has the name now, if that is an earlier pull of it; else null. */
+    private final @Nullable ModelEntry earlier;
+
+    private List<PulledSource.Version> versions = List.of();
+    private String publishedProjector = "";
 
     /** @param promised what this machine's pulls have set aside */
     PullTask(
@@ -57,20 +72,54 @@ final class PullTask {
         resolver = ModelResolver.forClients(host.variables(), pull);
         name = pull.note().name();
         file = ModelEntry.fileOf(name.shown(), pull.note().stamp());
+        earlier = host.list()
+                .find(name.shown())
+                .filter(entry -> entry.isListed() && entry.files() != null)
+                .orElse(null);
     }
 
     ModelEntry run() throws IOException {
+        if (earlier != null && earlier.withheld()) {
+            throw new CommandException(
+                    ErrorCode.NOT_ALLOWED,
+                    "a private swarm keeps the system prompt and parameters of " + earlier.name()
+                            + " on its owner's machine. Pull it there, so that they stay.");
+        }
         boolean isElsewhere = resolver.isElsewhere(name.typed());
         ModelFiles files = withLastProjector(isElsewhere ? fromWeb() : resolved());
-        if (!isSavedOver(files.root())) {
+        boolean isSavedOver = isSavedOver(files.root());
+        if (!isSavedOver) {
             DisplacedModels.keep(host, name.shown(), files.root(), disks::survey, pull::warn);
         }
-        return ModelEntry.of(
-                name.shown(),
-                pull.note().stamp(),
-                name.shown(),
-                isElsewhere ? ModelPreset.NONE : resolver.preset(name.typed()),
-                files.with(earlierOverlays(files)));
+        ModelPreset published = isElsewhere ? ModelPreset.NONE : resolver.preset(name.typed());
+        ModelPreset preset = published;
+        // Another folder's file of the same name is another model.
+        if (earlier != null
+                && earlier.files() instanceof ModelFiles before
+                && (before.root().equals(files.root())
+                        || !earlier.isCopy() && (isSavedOver || !PullTarget.meansFile(name.typed())))) {
+            preset = hasOwnPreset(earlier, published) ? earlier.preset() : published;
+            files = files.with(earlierOverlays(before, files));
+        }
+        host.disk()
+                .noteSource(new PulledSource(
+                        name.shown(),
+                        files.root().toHex(),
+                        versions,
+                        publishedProjector,
+                        PulledSource.hashOf(published)));
+        ModelEntry entry = ModelEntry.of(name.shown(), pull.note().stamp(), name.shown(), preset, files);
+        return isElsewhere || resolver.dependsOnQuery(name.typed())
+                ? entry.alsoNamed(List.of(new ModelName(name.typed()).qualified()))
+                : entry;
+    }
+
+    /** Whether {@code cp} or a Modelfile has given it, as opposed to the source. */
+    private boolean hasOwnPreset(ModelEntry entry, ModelPreset published) {
+        return host.disk()
+                .sourceOf(entry)
+                .map(source -> !source.preset().equals(PulledSource.hashOf(entry.preset())))
+                .orElse(entry.preset().changesAnswers() && !published.changesAnswers());
     }
 
     /** Whether the name's earlier file lay where the new one does. Its user has then replaced it, and wants the same of the copies. */
@@ -86,10 +135,10 @@ final class PullTask {
         // Neither up nor an earlier version has left such a note.
         Path link = book.pulledLinks().resolve(file);
         for (ModelEntry old : book.list().find(name.shown()).stream().toList()) {
-            for (Path earlier : List.of(book.pulledLinks(), book.namedLinks())) {
+            for (Path links : List.of(book.pulledLinks(), book.namedLinks())) {
                 if (Files.exists(link)
-                        && Files.exists(earlier.resolve(old.file()))
-                        && Files.isSameFile(link, earlier.resolve(old.file()))) {
+                        && Files.exists(links.resolve(old.file()))
+                        && Files.isSameFile(link, links.resolve(old.file()))) {
                     return true;
                 }
             }
@@ -101,42 +150,101 @@ final class PullTask {
         return host.list()
                 .find(name.shown())
                 .map(ModelEntry::files)
-                .map(earlier -> DisplacedModels.withLastProjector(host, earlier, files))
+                .map(before -> DisplacedModels.withLastProjector(host, before, files))
                 .orElse(files);
     }
 
-    /** Those that the model was given under its own name outlast another pull of the same weights. */
-    private Overlays earlierOverlays(ModelFiles files) {
-        return host.list()
-                .find(name.shown())
-                .map(ModelEntry::files)
-                .filter(earlier -> earlier.root().equals(files.root()))
-                .map(ModelFiles::overlays)
-                .orElse(Overlays.NONE);
+    /** Those that the model was given under its own name outlast an update, unless the weights have another shape. */
+    private Overlays earlierOverlays(ModelFiles before, ModelFiles now) {
+        boolean fits = before.facts().architecture().equals(now.facts().architecture())
+                && before.facts().layers() == now.facts().layers()
+                && before.facts().hidden() == now.facts().hidden();
+        if (!fits && !before.overlays().isEmpty()) {
+            pull.warn("the new weights have another shape, so the adapter or draft file of " + name.shown()
+                    + " is left out");
+        }
+        return fits ? before.overlays() : Overlays.NONE;
     }
 
     private ModelFiles fromWeb() throws IOException {
-        Path path = host.disk().downloads().resolve(file);
-        Path partial = host.disk().downloads().resolve(ModelEntry.fileOf(name.shown(), 0) + ".part");
-        var watch = new EarlyHeaderCheck(file, partial, pull::warn, header -> {
-            try {
-                requireRunnable(header);
-            } catch (MalformedException unusable) {
-                throw new UncheckedIOException(new PermanentFailureException(ModelsContext.reason(unusable)));
-            }
-        });
-        new UrlPull(pull, partial, room(path), watch).run(host.variables(), origins, path);
+        var source = WebSource.of(name, host.variables(), origins);
+        int count = source.parts().size();
+        Path downloads = host.disk().downloads();
+        host.disk().requireLinks(downloads);
+        List<Path> paths = LocalModelFiles.partsOf(downloads.resolve(
+                count == 1
+                        ? file
+                        : file.replaceFirst("\\.gguf$", String.format(Locale.ROOT, "-00001-of-%05d.gguf", count))));
+        // A missing part, or too little room for all, is found before the first one travels.
+        List<PulledSource.Version> listed = count == 1 ? List.of(PulledSource.Version.UNKNOWN) : versionsOfSet(source);
+        long room = room(paths.getFirst());
+        var seen = new ArrayList<PulledSource.Version>();
+        for (int part = 0; part < count; part++) {
+            Path partial =
+                    downloads.resolve(ModelEntry.fileOf(name.shown(), 0) + (count == 1 ? "" : "." + part) + ".part");
+            long later = listed.stream()
+                    .skip(part + 1L)
+                    .mapToLong(each -> Math.max(0, each.size()))
+                    .sum();
+            var watch = new EarlyHeaderCheck(file, partial, pull::warn, header -> {
+                try {
+                    requirePart(header, count);
+                } catch (MalformedException unusable) {
+                    throw new UncheckedIOException(new PermanentFailureException(ModelsContext.reason(unusable)));
+                }
+            });
+            seen.add(new UrlPull(pull, partial, room, watch, later)
+                    .run(source.web(), source.parts().get(part), paths.get(part)));
+            room -= Files.size(paths.get(part));
+        }
+        versions = seen;
         try {
-            requireRunnable(ModelPreview.of(path).header());
+            if (count == 1) {
+                try (ModelFile lone = ModelFile.openSparse(paths.getFirst(), Presence.ALL)) {
+                    requireAllParts(lone.header(), count);
+                }
+            }
+            requireRunnable(ModelPreview.of(paths.getFirst()).header());
         } catch (MalformedException noModel) {
-            Files.delete(path);
+            for (Path path : paths) {
+                Files.delete(path);
+            }
             throw noModel;
         }
-        return whole(path, null, List.of());
+        return whole(paths.getFirst(), null, List.of());
+    }
+
+    private List<PulledSource.Version> versionsOfSet(WebSource source) throws IOException {
+        try {
+            return source.versions();
+        } catch (IOException failure) {
+            throw new IOException(
+                    name.shown() + " cannot be downloaded: "
+                            + failure.getMessage().replaceFirst("\\.$", "") + ". " + FETCH_EACH,
+                    failure);
+        }
+    }
+
+    private void requirePart(Gguf header, int count) {
+        requireAllParts(header, count);
+        if (count == 1) {
+            requireRunnable(header);
+        } else {
+            EarlyHeaderCheck.requireRunnable(header);
+        }
+    }
+
+    private static void requireAllParts(Gguf header, int count) {
+        if (header.intValue("split.count", 1) > count) {
+            throw new MalformedException("it is one of " + header.intValue("split.count", 1)
+                    + " parts, and its address does not tell those of the others. " + FETCH_EACH);
+        }
     }
 
     private ModelFiles resolved() throws IOException {
-        ModelPreview preview = resolver.preview(name.typed());
+        String source =
+                earlier == null ? name.typed() : ModelUpdateCheck.withEarlierType(resolver, name.typed(), earlier);
+        ModelPreview preview = resolver.preview(source);
         requireRunnable(preview.header());
         // A mirror's address may hold a login, which is not for the members.
         List<ModelFiles.Origin> parts = preview.isConverted()
@@ -161,15 +269,18 @@ final class PullTask {
         if (needed > room) {
             return spread(preview, parts);
         }
+        if (needed > 0) {
+            host.disk().requireLinks(preview.path());
+        }
         pull.promise(needed);
         host.disk().setAside(pull, preview.path(), promised.getAsLong());
         if (preview.isConverted() && !preview.isHere()) {
             pull.writes(preview.path());
         }
-        Path path = resolver.resolve(name.typed());
+        Path path = resolver.resolve(source);
         ModelFiles files = whole(path, projector(preview.header(), path), parts);
-        return files.projector() == null && earlierProjector(files) instanceof Path earlier
-                ? whole(path, host.disk().serve(name.shown(), ProjectorNames.forModel(file), List.of(earlier)), parts)
+        return files.projector() == null && earlierProjector(files) instanceof Path named
+                ? whole(path, host.disk().serve(name.shown(), ProjectorNames.forModel(file), List.of(named)), parts)
                 : files;
     }
 
@@ -177,9 +288,9 @@ final class PullTask {
     private @Nullable Path earlierProjector(ModelFiles files) {
         ModelListRecord book = host.book().models();
         return book.list().find(name.shown()).stream()
-                .filter(entry -> entry.files() instanceof ModelFiles earlier
-                        && earlier.projector() != null
-                        && earlier.root().equals(files.root()))
+                .filter(entry -> entry.files() instanceof ModelFiles before
+                        && before.projector() != null
+                        && before.root().equals(files.root()))
                 .flatMap(entry -> Stream.of(book.namedLinks(), book.pulledLinks())
                         .map(links -> links.resolve(ProjectorNames.forModel(entry.file()))))
                 .filter(Files::exists)
@@ -225,7 +336,12 @@ final class PullTask {
 
     private Frame.@Nullable FileEntry projector(Gguf header, Path model) throws IOException {
         PictureInput input = PictureInput.of(header);
-        for (Path candidate : input.kind() == null ? List.<Path>of() : resolver.projectors(name.typed(), model)) {
+        List<Path> candidates = input.kind() == null ? List.of() : resolver.projectors(name.typed(), model);
+        if (!candidates.isEmpty()
+                && resolver.publishedProjector(name.typed(), model) instanceof ModelPreview.Download published) {
+            publishedProjector = PulledSource.versionOf(published);
+        }
+        for (Path candidate : candidates) {
             try (ModelFile opened = ModelFile.open(candidate);
                     var projector = new Projector(opened, 1)) {
                 input.require(projector.config());

@@ -2,22 +2,16 @@ package shoal.verticles.models;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.URI;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Consumer;
-import shoal.codec.base.LinkText;
-import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
-import shoal.codec.base.WebAddress;
 import shoal.verticles.hub.DiskSpaceCheck;
 import shoal.verticles.hub.EarlyHeaderCheck;
-import shoal.verticles.hub.HubToken;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpDownloadResponse;
@@ -25,36 +19,45 @@ import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.ResumableDownload;
 import shoal.verticles.web.RetryPolicy;
 
-/** Downloads a model from another server than the hub. */
-record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck header)
-        implements ResumableDownload.Target {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+/** Downloads one file of a {@link WebSource}. */
+final class UrlPull implements ResumableDownload.Target {
+    private final PullHandle pull;
+    private final Path partial;
+    private final long roomBytes;
+    private final EarlyHeaderCheck header;
+    private final long laterBytes;
+    private PulledSource.Version version = PulledSource.Version.UNKNOWN;
 
-    /** @param origins bound the address and its redirects, unless the machine's user asks. Only that user's requests carry logins */
-    void run(Map<String, String> variables, Set<String> origins, Path target) throws IOException {
+    /** @param laterBytes of the parts that follow */
+    UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck header, long laterBytes) {
+        this.pull = pull;
+        this.partial = partial;
+        this.roomBytes = roomBytes;
+        this.header = header;
+        this.laterBytes = laterBytes;
+    }
+
+    PulledSource.Version run(HttpDownloadClient web, URI address, Path target) throws IOException {
         if (Files.exists(target)) { // Its name has this pull's stamp, so the last process has ended after the download.
-            return;
+            return version;
         }
-        PullTarget name = pull.note().name();
-        HttpDownloadClient web = name.isLocal()
-                ? new HttpDownloadClient(variables, new HubToken(variables))
-                : HttpDownloadClient.anonymous(variables, address -> {
-                    if (!HttpDownloadClient.isAmong(origins, address)) {
-                        throw new MalformedException(
-                                "this machine pulls nothing from " + WebAddress.shown(address.resolve("/"))
-                                        + " for a client. Run shoal pull on it, or add that origin to api.pullOrigins.");
-                    }
-                });
         List.of(partial, validator(), target).forEach(pull::writes);
         try {
-            new ResumableDownload(web, WebAddress.parse(LinkText.clean(name.typed())), TIMEOUT, 0, this)
+            new ResumableDownload(web, address, WebSource.TIMEOUT, 0, this)
                     .run(new RetryPolicy(ResumableDownload.ATTEMPTS, Thread::sleep, pull));
         } catch (IOException failure) {
             throw new IOException(
-                    name.shown() + " cannot be downloaded: " + HttpDownloadClient.reason(failure), failure);
+                    pull.note().name().shown() + " cannot be downloaded: " + HttpDownloadClient.reason(failure),
+                    failure);
         }
         Files.move(partial, target, StandardCopyOption.REPLACE_EXISTING);
         Files.delete(validator());
+        return new PulledSource.Version(version.tag(), version.date(), Files.size(target));
+    }
+
+    @Override
+    public Path partial() {
+        return partial;
     }
 
     private Path validator() {
@@ -63,26 +66,26 @@ record UrlPull(PullHandle pull, Path partial, long roomBytes, EarlyHeaderCheck h
 
     @Override
     public ResumableDownload.Resume resume() throws IOException {
-        String version = Files.exists(validator()) ? Files.readString(validator()) : "";
+        String tag = Files.exists(validator()) ? Files.readString(validator()) : "";
         return new ResumableDownload.Resume(
-                version.isEmpty() ? 0 : Math.max(0, partial.toFile().length() - 1), version);
+                tag.isEmpty() ? 0 : Math.max(0, partial.toFile().length() - 1), tag);
     }
 
     @Override
     public void inspect(HttpDownloadResponse response) throws IOException {
-        if (response.status() == 200 && response.isPage()) {
-            throw new PermanentFailureException("it is a web page. Give the file's download link.");
-        }
+        WebSource.requireFile(response);
+        version = PulledSource.Version.of(response);
     }
 
     @Override
-    public long accept(long offset, long size, String version) throws IOException {
-        requireRoom(size);
-        pull.promise(Math.max(0, size));
-        pull.host().disk().setAside(pull, partial, Math.max(0, size));
+    public long accept(long offset, long size, String tag) throws IOException {
+        long needed = Math.max(0, size) + laterBytes;
+        requireRoom(needed);
+        pull.promise(needed);
+        pull.host().disk().setAside(pull, partial, needed);
         if (offset == 0) {
             Files.deleteIfExists(partial);
-            Files.writeString(validator(), version);
+            Files.writeString(validator(), tag);
         }
         return size;
     }

@@ -2,6 +2,7 @@ package shoal.verticles.cli.common;
 
 import java.util.regex.Pattern;
 import shoal.codec.member.InvitationCode;
+import shoal.verticles.disk.MissingDisk;
 
 /** Turns a failure into the one line that the user reads. */
 public final class ErrorLine {
@@ -18,7 +19,9 @@ public final class ErrorLine {
             told = told.getCause();
         }
         String message = told.getMessage();
-        if (told instanceof java.nio.file.NoSuchFileException) {
+        if (MissingDisk.behind(told) instanceof String why) {
+            message = why;
+        } else if (told instanceof java.nio.file.NoSuchFileException) {
             message = message + " does not exist.";
         } else if (told instanceof java.nio.file.AccessDeniedException) {
             message = message + " may not be read or written by this user.";

@@ -93,7 +93,11 @@ public final class ListCommand extends ModelsCommand {
                                         + ByteSize.text(total));
             case "incomplete" -> name + " is incomplete: " + reason;
             case "failed" -> name + " was not pulled: " + reason;
-            default -> "";
+            default ->
+                model.has("update_failure")
+                        ? name + " was not updated: "
+                                + model.path("update_failure").asString()
+                        : "";
         };
     }
 }

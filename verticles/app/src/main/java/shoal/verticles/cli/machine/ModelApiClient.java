@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
@@ -21,6 +22,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
 import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.hub.ModelResolver;
+import shoal.verticles.hub.ResolveListener;
 import shoal.verticles.progress.Progress;
 import shoal.verticles.service.OwnProgram;
 import tools.jackson.databind.JsonNode;
@@ -92,7 +94,11 @@ public record ModelApiClient(
 
         @Override
         public List<String> otherNames() {
-            return List.of(json.path("file").asString());
+            return Stream.concat(
+                            Stream.of(json.path("file")),
+                            json.path("other_names").valueStream())
+                    .map(JsonNode::asString)
+                    .toList();
         }
     }
 
@@ -131,7 +137,13 @@ public record ModelApiClient(
 
     /** Pulls a model unless the swarm has it, and returns the name that it is listed under. A file may have changed, so it is pulled each time. */
     public String obtain(String typed, SwarmStoreOption store) throws IOException, InterruptedException {
+        var name = new ModelName(typed);
+        // An earlier version has not noted which query a model came with.
         JsonNode known = find(typed)
+                .filter(each -> !ModelResolver.forClients(environment.variables(), ResolveListener.SILENT)
+                                .dependsOnQuery(typed)
+                        || new Row(each).name().equals(name.qualified())
+                        || new Row(each).otherNames().contains(name.qualified()))
                 .filter(each -> List.of("ready", "incomplete")
                         .contains(each.path("state").asString()))
                 .orElse(null);

@@ -31,7 +31,9 @@ import shoal.verticles.cli.files.ModelArrival;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.model.ProjectorOptions;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.disk.FileLink;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.hub.MovedFiles;
 import shoal.verticles.machine.DownloadingModel;
 import shoal.verticles.machine.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
@@ -74,6 +76,7 @@ final class UpModels {
                     "--mmproj goes with one model. With several, put each projector beside its model.");
         }
         requireOneForTemplate(names);
+        FileLink.requirePossible(ModelListRecord.namedLinks(settings.store()), settings.store());
         var given = new HashMap<String, ModelPreset>();
         for (String name : names) {
             files.add(find(name));
@@ -134,6 +137,7 @@ final class UpModels {
         List<String> names = earlier == null ? List.of() : earlier.models();
 
         requireOneForTemplate(names);
+        new MovedFiles(environment.variables(), settings.store()).relink(ModelListRecord.namedLinks(settings.store()));
         var given = new HashMap<String, ModelPreset>();
         for (String name : names) {
             ModelPreset preset = list.listed().stream()
@@ -155,7 +159,8 @@ final class UpModels {
             given.put(name, preset);
             if (unfinished == null && !Files.exists(link)) {
                 throw new ProfileException(
-                        "the swarm's model " + name + " was moved or deleted. Name it again: shoal up MODEL");
+                        "the swarm's model " + name
+                                + " was moved or deleted. Name it again: shoal up MODEL. If its disk is unplugged, plug that in");
             }
             files.add(unfinished == null ? link : find(unfinished));
             Path projector = link.resolveSibling(ProjectorNames.forModel(name));
