@@ -30,9 +30,6 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
     /** What a machine's process takes beside layers and KV caches: the JVM, buffers of a pass, and the log of activations. */
     private static final long PROCESS_BYTES = 400_000_000;
 
-    /** An offer up to this size is meant for layers alone, since it could not hold the process as well. */
-    private static final long SMALL_OFFER_BYTES = 1_000_000_000;
-
     /** @param snapshotBytes of a recurrent state, or of one snapshot of it */
     public record Stage(long weightsBytes, long bytesPerPosition, long snapshotBytes) {
         /** The KV cache, the live state, and the snapshots that a sequence cannot run without. */
@@ -49,9 +46,19 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
         stages = List.copyOf(stages);
     }
 
+    /**
+     * The smallest offer that holds the process as well. A smaller one is meant for layers, which get up to half of this.
+     *
+     * @hidden
+     */
+    @Internal
+    public static long leastWholeOffer() {
+        return 2 * PROCESS_BYTES;
+    }
+
     /** What layers and KV caches may take of the memory that a machine offers. */
     public static long usableBytes(long offeredBytes) {
-        return offeredBytes - Math.clamp((offeredBytes - SMALL_OFFER_BYTES) / 2, 0, PROCESS_BYTES);
+        return Math.max(Math.min(offeredBytes, PROCESS_BYTES), offeredBytes - PROCESS_BYTES);
     }
 
     /**

@@ -136,7 +136,13 @@ class FittingTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"3200000, 3200000", "1000000000, 1000000000", "1400000000, 1200000000", "4000000000, 3600000000"})
+    @CsvSource({
+        "3200000, 3200000",
+        "400000000, 400000000",
+        "600000000, 400000000",
+        "900000000, 500000000",
+        "4000000000, 3600000000"
+    })
     void theProcessTakesItsPartOfAnOfferThatCanHoldIt(long offered, long usable) {
         assertEquals(usable, MemoryAccount.usableBytes(offered));
     }

@@ -36,7 +36,7 @@ public final class UntouchedMemory {
         return aligned;
     }
 
-    /** Returns whole pages to the system where it can; their contents are lost. */
+    /** Returns whole pages to the system where it can; their contents are lost, unless they are a file's. */
     public static void discard(MemorySegment pages) {
         LargePages.advise(pages, DONT_NEED);
     }

@@ -18,12 +18,14 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.library.PageInterleaving;
 import shoal.bridge.library.LargePages;
 import shoal.bridge.library.PageSettling;
+import shoal.bridge.library.UntouchedMemory;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.TensorInfo;
+import shoal.codec.internal.Internal;
 
 /**
  * Owns the mapping of one GGUF: a whole model, a shard, a vocabulary file, a sparse file with some pieces of a model,
@@ -272,5 +274,15 @@ public final class ModelFile implements TensorSource, AutoCloseable {
             settling.close();
         }
         arena.close();
+    }
+
+    /**
+     * Takes the file's pages out of this process. They stay in the system's cache, and come back when they are read.
+     *
+     * @hidden
+     */
+    @Internal
+    public void releasePages() {
+        mapped.forEach(UntouchedMemory::discard);
     }
 }

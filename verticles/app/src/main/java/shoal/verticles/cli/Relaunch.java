@@ -103,9 +103,12 @@ public final class Relaunch {
             "-XX:+UnlockDiagnosticVMOptions",
             UNMOVED_CACHE,
             FIRST_HEAP,
+            // By default a collection leaves the heap three times as large as what lives in it.
+            "-XX:MinHeapFreeRatio=15",
+            "-XX:MaxHeapFreeRatio=25",
+            "-XX:-ShrinkHeapInSteps",
             // The C library keeps what the compilers have freed. Only glibc can give it back, and other systems would
             // warn.
-            "-XX:-ShrinkHeapInSteps",
             "-XX:TrimNativeHeapInterval=30000",
             "-Xlog:trimnative=off",
             "-XX:AsyncDeflationInterval=10000"); // At rest it would wake a thread four times a second.

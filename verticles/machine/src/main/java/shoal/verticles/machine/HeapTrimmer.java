@@ -5,18 +5,29 @@ package shoal.verticles.machine;
  * each load of a model leaves a vocabulary there.
  */
 final class HeapTrimmer {
-    private static final long AT_REST_BYTES = 64L << 20;
+    private static final long AT_REST_BYTES = 32L << 20;
 
-    /** A collection stops all answers for about a tenth of a second, so it seldom comes among them. */
-    private static final long IN_USE_BYTES = 512L << 20;
+    /** A collection stops all answers for about a tenth of a second, so among them it waits for garbage of this part of the machine's offer. */
+    private static final int IN_USE_PART = 32;
+
+    private static final long MOST_IN_USE_BYTES = 512L << 20;
 
     private long liveBytes = usedBytes();
+    private boolean hasUnloaded;
 
-    /** It blocks. */
-    synchronized void collectIfMuch(boolean isIdle) {
-        if (usedBytes() - liveBytes > (isIdle ? AT_REST_BYTES : IN_USE_BYTES)) {
+    /** What was alive at the last collection may be garbage now. */
+    synchronized void unloaded() {
+        hasUnloaded = true;
+    }
+
+    /** It blocks. @param memoryBytes what the machine gives to models */
+    synchronized void collectIfMuch(boolean isIdle, long memoryBytes) {
+        long mostBytes =
+                isIdle ? AT_REST_BYTES : Math.clamp(memoryBytes / IN_USE_PART, AT_REST_BYTES, MOST_IN_USE_BYTES);
+        if (usedBytes() - liveBytes > mostBytes || hasUnloaded && usedBytes() > mostBytes) {
             System.gc();
             liveBytes = usedBytes();
+            hasUnloaded = false;
         }
     }
 

@@ -5,6 +5,7 @@ import io.vertx.core.VerticleBase;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Executors;
 import java.util.function.Consumer;
@@ -27,6 +28,7 @@ import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.inferencestage.NodeMemoryBudget;
 import shoal.verticles.launcher.CoordinatorConfig;
 import shoal.verticles.launcher.LocalCoordinators;
 import shoal.verticles.launcher.Machine;
@@ -38,6 +40,9 @@ final class ModelLoadingVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ModelLoadingVerticle.class);
     private static final long GARBAGE_MILLIS = 60_000;
 
+    /** A pull, a load and an unload leave vocabularies on the heap, and are over by then or looked at again. */
+    private static final long SETTLING_MILLIS = 3000;
+
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final LocalSwarmRecords book;
@@ -45,6 +50,8 @@ final class ModelLoadingVerticle extends VerticleBase {
     private final Coordinations coordinations;
     private final UnusedLayerUnloader layers;
     private final HeapTrimmer garbage = new HeapTrimmer();
+    private final Machine process;
+    private long settling = -1;
     private volatile Inventory inventory = Inventory.NONE;
     private ResidencyInput.@Nullable Swarm known;
     private Runnable stopListening = () -> {};
@@ -56,12 +63,16 @@ final class ModelLoadingVerticle extends VerticleBase {
     }
 
     ModelLoadingVerticle(Machine process, LocalSwarmRecords book, Coordinations coordinations) {
+        this.process = process;
         this.book = book;
         this.coordinations = coordinations;
         peers = process.running().peers();
         bus = process.running().bus();
         coordinators = process.coordinators();
-        layers = new UnusedLayerUnloader(bus, files -> feed(new ResidencyInput.Holds(files)));
+        layers = new UnusedLayerUnloader(bus, files -> {
+            feed(new ResidencyInput.Holds(files));
+            collectGarbageSoon();
+        });
     }
 
     @Override
@@ -94,6 +105,7 @@ final class ModelLoadingVerticle extends VerticleBase {
         if (!listed.equals(inventory)) {
             inventory = listed;
             feed(listed);
+            context.runOnContext(_ -> collectGarbageSoon());
         }
         var now = new ResidencyInput.Swarm(
                 machines(Right.ASK),
@@ -128,7 +140,9 @@ final class ModelLoadingVerticle extends VerticleBase {
                 model.servedFile(),
                 model.name(),
                 edition + " " + charter.settings().hashCode() + " " + charter.isPrivate(),
-                weights,
+                model.overlays().isEmpty()
+                        ? weights
+                        : Objects.requireNonNull(model.facts()).digest(),
                 model.facts() instanceof ModelFacts facts ? facts.sizeBytes() : 0,
                 model.kept(),
                 model.kept() && hasOlderMachines);
@@ -154,11 +168,15 @@ final class ModelLoadingVerticle extends VerticleBase {
                 if (order.unloads()) {
                     LOG.info("{} is unloaded", order.file());
                 }
-                inTurn(() -> coordinators.stop(order));
+                inTurn(() -> {
+                    coordinators.stop(order);
+                    garbage.unloaded();
+                });
             }
             case ResidencyEffect.Keep(Set<String> files) -> {
                 layers.keep(files);
                 collectGarbage();
+                collectGarbageSoon();
             }
             case ResidencyEffect.Admit _,
                     ResidencyEffect.Wait _,
@@ -187,10 +205,16 @@ final class ModelLoadingVerticle extends VerticleBase {
         }
     }
 
+    private void collectGarbageSoon() {
+        vertx.cancelTimer(settling);
+        settling = vertx.setTimer(SETTLING_MILLIS, _ -> collectGarbage());
+    }
+
     private void collectGarbage() {
         bus.clusterState(false)
                 .map(swarm -> swarm.loads().stream().allMatch(model -> model.running() == 0))
-                .onSuccess(isIdle -> inTurn(() -> garbage.collectIfMuch(isIdle)));
+                .onSuccess(isIdle -> inTurn(() -> garbage.collectIfMuch(
+                        isIdle, NodeMemoryBudget.memoryBytes(process.profile().compute()))));
     }
 
     private void inTurn(Runnable step) {

@@ -30,6 +30,9 @@ import shoal.verticles.inferencestage.StageRegistry.Open;
 public final class NodeMemoryBudget {
     private static final long MOST_RESERVED_BYTES = 8L << 30;
 
+    /** The process's part of an offer has room for one model's vocabulary and buffers. Each further model's take about so much. */
+    private static final long FURTHER_MODEL_BYTES = 40_000_000;
+
     private final int maxContext;
 
     /** A stage keeps room for a sequence of this length, as far as the memory allows. */
@@ -43,6 +46,7 @@ public final class NodeMemoryBudget {
     /** Of the memory, what weights and caches may fill; others live on a machine that was not told how much to give. */
     private final long fillBytes;
 
+    private final boolean holdsProcess;
     private volatile long draftBytes;
     private long reservedBytes; // of stages that are being opened
 
@@ -50,6 +54,7 @@ public final class NodeMemoryBudget {
     NodeMemoryBudget(Profile.Compute compute, long dedicatedBytes) {
         maxContext = compute.contextLength() == 0 ? Integer.MAX_VALUE : compute.contextLength();
         wantedContext = MemoryAccount.wantedContext(maxContext, compute.contextLength());
+        holdsProcess = compute.memoryBytes() >= MemoryAccount.leastWholeOffer();
         gpuBytes = compute.memoryBytes() == 0 ? dedicatedBytes : 0;
         memoryBytes = memoryBytes(compute) + gpuBytes;
         fillBytes = compute.memoryBytes() == 0 ? Profile.Compute.machineMemoryBytes() / 2 + gpuBytes : memoryBytes;
@@ -119,7 +124,11 @@ public final class NodeMemoryBudget {
         int context = Math.max(
                 MemoryAccount.leastContext(wanted),
                 within.apply(memoryBytes - draftBytes).longestContext(stage.contextLength()));
-        long share = within.apply(Math.min(fillBytes, memoryBytes - draftBytes))
+        long processBytes = holdsProcess
+                ? FURTHER_MODEL_BYTES
+                        * others.stream().map(Open::model).distinct().count()
+                : 0;
+        long share = within.apply(Math.min(fillBytes, memoryBytes - draftBytes - processBytes))
                 .shareOf(self.memory().inAccount(), wanted);
         return KvCapacity.of(stage.memory(), share, context)
                 .within(Math.max(wantedContext, stage.compiled().mostPositions()));

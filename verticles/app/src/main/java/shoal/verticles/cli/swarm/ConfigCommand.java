@@ -18,7 +18,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import shoal.codec.base.ByteSize;
 import shoal.codec.member.Administration;
+import shoal.codec.pipeline.MemoryAccount;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
@@ -302,6 +304,12 @@ public final class ConfigCommand implements Callable<Integer> {
         environment.println(
                 key + " is " + shown(key, now) + (variable.isEmpty() ? "." : ", as long as " + variable + " is set."));
 
+        if (key.equals("compute.memoryBytes") && now.asLong(0) > 0 && now.asLong(0) < MemoryAccount.leastWholeOffer()) {
+            Terminal.noteWrapped(
+                    environment,
+                    "Below " + ByteSize.text(MemoryAccount.leastWholeOffer())
+                            + " the setting bounds the models alone, and Shoal's process comes on top.");
+        }
         if (!overriding.isEmpty()) {
             Terminal.printWrapped(environment, overriding);
             return CommandLine.ExitCode.OK;
