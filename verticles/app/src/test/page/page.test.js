@@ -179,7 +179,9 @@ test("text files go with a question, and other files are refused with the reason
     file("c.zip", Buffer.of(80, 75, 0)),
     file("d.png", readFileSync("invitation.png"), "image/png"),
   ]);
-  await page.locator("#not-attached", { hasText: /c.zip is .*d.png: This model takes no pictures/ }).waitFor();
+  await page.locator("#not-attached", { hasText: /c.zip is / }).waitFor();
+  await page.getByText("This model takes no pictures, and no other here does.").waitFor();
+  await page.getByRole("button", { name: "Remove d.png" }).click();
   const request = page.waitForRequest(isQuestion);
   await ask("Who?", { grammar: 'root ::= "She."' });
   assert.equal(

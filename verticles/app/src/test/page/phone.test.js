@@ -297,6 +297,52 @@ test("a slow prompt is waited for, and a connection that has died in silence is 
   await answer().getByText("One two").waitFor();
 });
 
+test("a stream whose beats end is given up within seconds, though its machine's name answers", async () => {
+  await open();
+  await ask();
+  const dead = await desk.question();
+  dead.awaits({ kind: "reading_prompt", text: "reading a prompt: 28 of 100 tokens", count: 28 });
+  dead.response.write(":{}\n\n");
+  await footer().getByText("Reading a prompt: 28 of 100 tokens.").waitFor();
+  const again = await desk.question();
+  assert.equal(again.method, "GET");
+  again.say("One");
+  await answer().getByText("One").waitFor();
+});
+
+test("a missing laptop is named, a picture waits for a model that sees, and each time that model is offered", async () => {
+  const card = { ready: true, context_length: 100, meta: { size: 1 } };
+  desk.answers["/v1/models"] = {
+    data: [
+      { ...card, id: "m", capabilities: ["completion", "tools", "thinking"] },
+      { ...card, id: "eye", capabilities: ["completion", "tools", "vision"] },
+    ],
+  };
+  await store({ "shoal.key": KEY, "shoal.details": "false", "shoal.model": "m" });
+  await page.goto(desk.origin);
+  await page.getByRole("option", { name: "eye (sees pictures)" }).waitFor({ state: "attached" });
+  await ask();
+  const waiting = await desk.question();
+  const wait = { kind: "machine_off", text: "m needs laptop", names: ["laptop"], alternative: "eye" };
+  waiting.response.end(`data: ${JSON.stringify({ error: { code: "server_error", message: wait.text, wait } })}\n\n`);
+  await footer().getByText("This model needs laptop, which is off.").waitFor();
+  await inspectPhone(page, "needs-laptop");
+  await press("Ask eye");
+  const other = await desk.question();
+  assert.equal(other.body.model, "eye");
+  other.end();
+
+  await page.getByLabel("Model", { exact: true }).selectOption("m");
+  await page.setInputFiles("#files", `${files}/icon-192.png`);
+  await page.locator("#send:disabled").waitFor();
+  await press("Use eye");
+  await ask();
+  const looking = await desk.question();
+  assert.match(JSON.stringify(looking.body.messages), /image_url/);
+  looking.awaits({ kind: "looking_at_picture", text: "looking at a picture, 40 %", count: 40 });
+  await footer().getByText("Looking at the picture: 40 %").waitFor();
+});
+
 test("the page says what it waits for, from before its scripts to a document's text", async () => {
   /** @type {Record<string, () => void>} */
   const release = {};
@@ -315,9 +361,9 @@ test("the page says what it waits for, from before its scripts to a document's t
   release["/page/main.js"]();
   await page.getByText("Asking for the models …").waitFor();
   await page.setInputFiles("#files", `${files}/icon-192.png`);
-  await page.getByText("Reading icon-192.png …").waitFor();
   release["/v1/models"]();
-  await page.getByText("This model takes no pictures.").waitFor();
+  await page.getByText("This model takes no pictures").waitFor();
+  await press("Remove icon-192.png");
   await page.locator("#send:enabled").waitFor();
   await page.setInputFiles("#files", { name: "long.pdf", mimeType: "", buffer: Buffer.from("%PDF-") });
   await page.getByText("Reading long.pdf …").waitFor();

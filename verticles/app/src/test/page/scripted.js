@@ -51,6 +51,11 @@ class Question {
     for (const content of pieces) this.#send({ choices: [{ delta: { content } }] });
   }
 
+  /** @param {{text: string} & Record<string, unknown>} state */
+  awaits(state) {
+    this.response.write(`:${JSON.stringify(state)}\n: ${state.text}\n\n`);
+  }
+
   end(finish_reason = "stop") {
     const shoal = { stages: [{ node: "n" }], recoveries: 0, first_token_ms: 0, total_ms: 1000 };
     this.#send({ choices: [{ finish_reason }], shoal, usage: { completion_tokens: 2, total_tokens: 9 } });

@@ -43,8 +43,8 @@ export async function keep(conversation) {
 
 /** Writes a conversation's last message. */
 export class Answer {
-  /** What it waits for, if that is known. */
-  awaited = "";
+  /** @type {import("./api.js").State | undefined} What it waits for, if that is known. */
+  awaited;
   newsAt = Date.now();
   /** Is aborted to let the kept model go on. */
   takeover = new AbortController();
@@ -73,7 +73,7 @@ export class Answer {
     this.stop(hasEnded ? undefined : this.reply.pending);
   }
 
-  /** @param {string} what */
+  /** @param {import("./api.js").State} [what] */
   awaits(what) {
     this.awaited = what;
     answerNews.dispatchEvent(new Event("growth"));
@@ -85,7 +85,7 @@ export class Answer {
       this.#keptAt = this.newsAt;
       keepProgress(this.conversation);
     }
-    this.awaits("");
+    this.awaits();
   }
 
   /** @param {import("./kept-answer.js").Pending} [pending] the earlier one is released once its text is stored */

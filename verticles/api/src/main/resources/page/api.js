@@ -19,17 +19,28 @@ const LOOK_UP_MILLIS = 30_000;
 const SILENCE_MILLIS = 25_000;
 /** One that waits for other machines to fetch layers speaks only when there is news, so its silence may last so many times longer. */
 const AFTER_A_REASON = 5;
+/** A kept answer's stream beats every second. Other requests prove nothing, since another machine may answer under the same name. */
+const BEAT_SILENCE_MILLIS = 4000;
 const MOST_RETRIES = 3;
+
+/**
+ * What a request does, or why it waits. docs/embed/API.md has the kinds.
+ * @typedef {{kind: string, text: string, names?: string[], count?: number, alternative?: string}} State
+ */
+
+/** Whether a stream has beaten. Behind a proxy that buffers, or at an older machine, none does. */
+let hasHeardBeats = false;
 
 /** The coordinator answered with an error. */
 export class Refusal extends Error {
   /**
-   * @param {{message: string, code: string} | string} error Ollama's routes give only a text
+   * @param {{message: string, code: string, wait?: State} | string} error Ollama's routes give only a text
    * @param {number} status
    */
   constructor(error, status = 200) {
     super(typeof error === "string" ? error : error.message);
     this.code = typeof error === "string" ? "" : error.code;
+    this.wait = typeof error === "string" ? undefined : error.wait;
     this.status = status;
   }
 }
@@ -109,7 +120,7 @@ export async function ask(path, signal, body, method) {
  * Repeats work whose connection breaks, at whichever machine answers, and waits for as long as none does.
  * @template T
  * @param {AbortSignal} signal
- * @param {(patience: number, onProgress: () => void) => Promise<T>} attempt gets the milliseconds of silence to bear
+ * @param {(patience: number, onProgress: () => void) => Promise<T>} attempt gets how many times the usual silence to bear
  * @returns {Promise<T>}
  */
 export const insist = (signal, attempt) =>
@@ -118,12 +129,12 @@ export const insist = (signal, attempt) =>
     for (let retries = 0; ; ) {
       const before = absences;
       try {
-        return await attempt(SILENCE_MILLIS * 2 ** retries, () => {
+        return await attempt(2 ** retries, () => {
           retries = 0;
         });
       } catch (failure) {
         const isRefused = failure instanceof Refusal;
-        if (signal.aborted || (isRefused && failure.code !== "service_unavailable")) throw failure;
+        if (signal.aborted || (isRefused && (failure.code !== "service_unavailable" || failure.wait))) throw failure;
         // A machine that is shutting down refuses first, and its successor may need a moment.
         if (isRefused || retries) await pause(2000);
         await unlessAborted(check(), signal);
@@ -174,33 +185,44 @@ export function repeat(millis, look) {
  * @param {string} path
  * @param {AbortSignal} [signal]
  * @param {object} [body]
- * @param {(text: string) => void} [onComment] gets the comments that say what the stream waits for
- * @param {number} [patience] the milliseconds of silence after which the connection counts as broken
+ * @param {(state: State) => void} [onState] is told what the stream waits for
+ * @param {number} [patience] how many times the usual silence it bears before the connection counts as broken; 0 for ever
+ * @param {() => void} [onBeat]
  * @returns {AsyncGenerator<unknown>}
  */
-export async function* events(path, signal, body, onComment, patience) {
+export async function* events(path, signal, body, onState, patience = 0, onBeat) {
   const end = new AbortController();
   let timer = 0;
-  function wait(millis = patience) {
+  let beats = false;
+  let previous = "";
+  /** @param {number} millis */
+  function wait(millis) {
     clearTimeout(timer);
-    if (patience) timer = window.setTimeout(() => end.abort(), millis);
+    if (patience) timer = window.setTimeout(() => end.abort(), beats ? BEAT_SILENCE_MILLIS : patience * millis);
   }
   try {
-    wait();
+    wait(hasHeardBeats && !body ? BEAT_SILENCE_MILLIS : SILENCE_MILLIS);
     const response = await ask(path, anyOf(signal, end.signal), body);
     if (!response.body) return;
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";
     for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
       heard();
-      wait();
+      wait(SILENCE_MILLIS);
       const lines = (rest + chunk.value).split("\n");
       rest = lines.pop() ?? "";
       for (const line of lines) {
-        if (line.startsWith(": ") && line !== ": keep-alive") {
-          wait(AFTER_A_REASON * (patience ?? 0));
-          onComment?.(line.slice(2));
+        if (line === ":{}") {
+          beats = hasHeardBeats = true;
+          wait(BEAT_SILENCE_MILLIS);
+          onBeat?.();
+        } else if (line.startsWith(":{")) onState?.(JSON.parse(line.slice(1)));
+        else if (line.startsWith(": ") && line !== ": keep-alive") {
+          wait(AFTER_A_REASON * SILENCE_MILLIS);
+          // An older machine sends the sentence alone.
+          if (!previous.startsWith(":{")) onState?.(stateOf(line.slice(2)));
         }
+        previous = line;
         if (!/^(data: )?\{/.test(line)) continue;
         const data = JSON.parse(line.slice(line.indexOf("{")));
         if (data.error) throw new Refusal(data.error);
@@ -213,4 +235,13 @@ export async function* events(path, signal, body, onComment, patience) {
   } finally {
     clearTimeout(timer);
   }
+}
+
+/**
+ * @param {string} text
+ * @returns {State}
+ */
+function stateOf(text) {
+  const [, read, all] = text.replaceAll(",", "").match(/(\d+) of (\d+) tokens/) ?? [];
+  return read ? { kind: "reading_prompt", text, count: (100 * Number(read)) / Number(all) } : { kind: "recovering", text };
 }

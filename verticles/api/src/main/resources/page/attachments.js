@@ -4,8 +4,7 @@ import { pagesOf, readDocument, showDocument } from "./documents.js";
 import { button, byId, element, icon, iconButton } from "./dom.js";
 import { counted, dotted } from "./format.js";
 import { tooLong } from "./gauge.js";
-import { pause, unlessAborted } from "./machine-choice.js";
-import { sees } from "./prompt.js";
+
 
 /** @import { Reading } from "./documents.js" */
 
@@ -95,9 +94,7 @@ export class Attachments {
     const image = await createImageBitmap(file).catch(() => undefined);
     // Only Safari decodes an iPhone's photos.
     if (image || /^ftyp(hei|hev|mif1|avi)/.test(await file.slice(4, 12).text())) {
-      // A page that has just opened does not know its model yet.
-      while (!this.#model()) await unlessAborted(pause(200), signal);
-      return readPicture(file.name, image, sees(this.#model()));
+      return readPicture(file.name, image);
     }
     return this.#attachmentOf(await readDocument(file, "", signal));
   }
@@ -208,11 +205,9 @@ export const preview = (file) =>
 /**
  * @param {string} name
  * @param {ImageBitmap | undefined} image
- * @param {boolean} sees
  * @returns {Attachment}
  */
-function readPicture(name, image, sees) {
-  if (!sees) throw new Error("This model takes no pictures. Choose one with vision.");
+function readPicture(name, image) {
   const pen = element("canvas").getContext("2d");
   if (!image || !pen) throw new Error("This browser cannot read it. Save it as PNG or JPEG.");
   const scale = Math.min(1, LONGEST_SIDE / Math.max(image.width, image.height));

@@ -5,13 +5,15 @@ import { Attachments, preview } from "./attachments.js";
 import * as conversations from "./conversations.js";
 import { showsDetails } from "./details.js";
 import { button, byId, copyButton, element, iconButton, showIcon, update } from "./dom.js";
-import { dotted, percent, sentence, waited } from "./format.js";
+import { dotted, sentence, waited } from "./format.js";
 import { showGauge, tooLong } from "./gauge.js";
 import { keptModel } from "./kept-model.js";
 import { isAlone, isLost, others } from "./machine-choice.js";
 import { markdown } from "./markdown.js";
-import { label } from "./models.js";
+import { choose, label, models } from "./models.js";
+import { sees } from "./prompt.js";
 import { addVersion, showVersion } from "./versions.js";
+import { inWords, needsMachine } from "./waits.js";
 
 /**
  * @import { Conversation, Message } from "./conversations.js"
@@ -120,12 +122,21 @@ export class Chat {
   #showComposer() {
     const model = this.#settings()?.model;
     showIcon(send, this.#running ? "stop" : "send", this.#running ? "Stop" : "Send");
-    send.disabled = !this.#running && (!model || this.#attachments.isReading);
+    send.disabled = !this.#running && (!model || this.#attachments.isReading || this.#hasUnseenPicture);
     const warning = tooLong(this.#attachments.files, model?.context_length ?? 0);
-    update(byId("too-long", HTMLElement), warning ? [element("p", {}, warning)] : []);
+    update(byId("too-long", HTMLElement), [
+      ...(warning ? [element("p", {}, warning)] : []),
+      ...(this.#hasUnseenPicture ? [offerOfVision()] : []),
+    ]);
     list.classList.toggle("writing", Boolean(this.#running));
     list.classList.toggle("cannot-ask", !model || Boolean(this.#running));
     showGauge([...this.conversation.messages, this.#draft()], this.#settings()?.window);
+  }
+
+  /** Whether a picture waits for a model that can see it. */
+  get #hasUnseenPicture() {
+    const model = this.#settings()?.model;
+    return Boolean(model) && !sees(model) && this.#attachments.files.some(({ picture }) => picture);
   }
 
   /** @returns {Message} */
@@ -135,7 +146,7 @@ export class Chat {
 
   #send() {
     if (this.#running || !(prompt.value.trim() || this.#attachments.files.length) || !this.#settings()) return;
-    if (this.#attachments.isReading) return;
+    if (this.#attachments.isReading || this.#hasUnseenPicture) return;
     this.conversation.messages.push(this.#draft(), blank());
     prompt.value = "";
     this.#attachments.clear();
@@ -268,8 +279,31 @@ export class Chat {
       new Text(message.thought),
     ]);
     update(answer, markdown(message.content));
-    if (busy) update(footer, [element("small", {}, whyWaiting(busy, this.#settings()?.model)), ...offerOfDevice(busy)]);
+    const model = this.#settings()?.model;
+    if (busy)
+      update(footer, [
+        element("small", {}, whyWaiting(busy, model)),
+        ...offerOfDevice(busy),
+        ...this.#offerOfModel(index, model?.wait?.alternative),
+      ]);
     else footer.replaceChildren(...this.#footer(index, last, edit));
+  }
+
+  /**
+   * @param {number} index of the last message
+   * @param {string} [id] of a model that would answer in place of the one that waits
+   */
+  #offerOfModel(index, id) {
+    if (!id || !models.some((each) => each.id === id)) return [];
+    const ask = () => {
+      this.stop();
+      choose(id);
+      const { content, thought } = this.conversation.messages[index];
+      if (content || thought) return this.#replace(index, blank());
+      this.conversation.messages[index] = blank();
+      this.#answer();
+    };
+    return [button(`Ask ${label(id)}`, ask)];
   }
 
   /**
@@ -289,6 +323,7 @@ export class Chat {
     if (content) yield* [copyButton(content), edit];
     if (last) yield iconButton("retry", "Retry", () => this.#replace(index, blank()), { class: "asks" });
     if (last && !complete) yield button("Continue", goOn, { class: "asks" });
+    if (last && error) yield* this.#offerOfModel(index, message.alternative);
     const writer = model && content && label(model);
     const told = note ?? (error || complete ? "" : "Stopped");
     const facts = element("small", { class: "facts" }, dotted(writer, !tokens && told));
@@ -299,6 +334,13 @@ export class Chat {
 
 /** @returns {Message} */
 const blank = () => ({ role: "assistant", content: "" });
+
+function offerOfVision() {
+  const seeing = models.find((each) => sees(each) && each.ready) ?? models.find(sees);
+  return seeing
+    ? element("p", {}, "This model takes no pictures. ", button(`Use ${label(seeing.id)}`, () => choose(seeing.id)))
+    : element("p", {}, "This model takes no pictures, and no other here does. Remove the picture to send the text.");
+}
 
 /** @param {Answer} answer */
 function offerOfDevice({ takeover }) {
@@ -311,19 +353,33 @@ function offerOfDevice({ takeover }) {
  * @param {Settings["model"]} [model]
  */
 function whyWaiting({ reply, awaited, newsAt: since }, model) {
-  if (reply.note) return `${reply.note} ${awaited && `${awaited} …${waited(since)}`}`;
+  if (reply.note) return `${reply.note} ${awaited ? `${awaited.text} …${waited(since)}` : ""}`;
   if (isLost)
     return `${others().length && !isAlone ? "Looking for another machine" : "Waiting for Shoal"} …${waited(since)}`;
   const hasBegun = reply.content || reply.thought;
-  const told = awaited || (hasBegun ? undefined : model?.reason);
+  const state = stateOf(awaited, Boolean(hasBegun), model);
+  const told = state?.text ?? (hasBegun ? undefined : model?.reason);
   if (told && showsDetails()) return sentence(told);
+  if (state && needsMachine(state)) return `${inWords(state)}.`;
   const mayLeave = reply.pending && waited(since) ? ". You can come back later." : "";
-  const [, read, all] = awaited.replaceAll(",", "").match(/(\d+) of (\d+) tokens/) ?? [];
-  if (read) return `Reading the conversation: ${percent(Number(read) / Number(all))}${mayLeave}`;
+  if (state && (state.count ?? -1) >= 0) return `${inWords(state)}${mayLeave}`;
+  if (state) return `${inWords(state)} …${waited(since)}${mayLeave}`;
   if (hasBegun) return waited(since) && `Waiting for the next word …${waited(since)}`;
   if (!model?.ready) return `Waiting for the model …${waited(since)}${mayLeave}`;
   const beside = (model.requests ?? 0) > 1 ? ", in turn with other requests" : "";
   return `Reading the conversation${beside} …${waited(since)}${mayLeave}`;
+}
+
+/**
+ * The model's wait is polled, so it is newer than the stream's word on it.
+ * @param {Answer["awaited"]} ofStream
+ * @param {boolean} hasBegun
+ * @param {Settings["model"]} [model]
+ */
+function stateOf(ofStream, hasBegun, model) {
+  if (needsMachine(model?.wait)) return model?.wait;
+  const own = needsMachine(ofStream) && model?.ready ? undefined : ofStream;
+  return own ?? (hasBegun ? undefined : model?.wait);
 }
 
 /**

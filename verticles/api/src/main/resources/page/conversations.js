@@ -15,6 +15,7 @@ import { load, namesFrom, save } from "./storage.js";
  * @property {string} [model] that wrote it
  * @property {string} [note] how it was computed
  * @property {string} [error]
+ * @property {string} [alternative] a model that would answer, where this one has failed for lack of a machine
  * @property {import("./kept-answer.js").Pending} [pending] while the swarm writes or keeps it
  * @property {number} [unseen] how many of the oldest messages the model did not see
  * @property {{messages: Message[]}[]} [versions] the others of this message, each with what followed it

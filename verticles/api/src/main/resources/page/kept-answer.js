@@ -57,7 +57,7 @@ export const bySwarm = (answer, signal) =>
     const hear = (path, body) =>
       read(
         answer,
-        events(path, signal, body, (what) => answer.awaits(what), patience),
+        events(path, signal, body, (state) => answer.awaits(state), patience, onProgress),
         onProgress,
       ).then(
         () => true,

@@ -18,7 +18,7 @@ import { Library } from "./library.js";
 import { isAlone, others } from "./machine-choice.js";
 import { followMembers } from "./members.js";
 import { Menu } from "./menu.js";
-import { choose, chosenModel, followModels, NOT_LOADED, store } from "./models.js";
+import { choose, chosenModel, followModels, label, NOT_LOADED, store } from "./models.js";
 import { followPeople } from "./people.js";
 import { askForKey, followPerson, isJoining, keyProblem } from "./person.js";
 import { followRequests } from "./requests.js";
@@ -27,6 +27,7 @@ import { keepShell } from "./shell.js";
 import { load, save } from "./storage.js";
 import { showNoPipeline, showSwarm } from "./swarm.js";
 import { offerModel } from "./tab.js";
+import { inWords, needsMachine } from "./waits.js";
 
 const UNREACHABLE = {
   message: "Shoal does not answer",
@@ -86,16 +87,22 @@ function showFeed(swarm) {
   if (swarm && followed === undefined) return;
   const model = chosenModel();
   // Where the chosen model has no coordinator, the feed tells of another one or of none.
-  const rests = swarm && store && (model?.state === NOT_LOADED || swarm.model !== model?.file);
+  const rests = swarm && store && (model?.state === NOT_LOADED || swarm.model !== model?.loadedFile);
   fileInFeed = swarm?.model;
   if (rests || !swarm?.problem) untroubledAt = Date.now();
   const isLoading = store && model?.state !== "loaded" && Date.now() - untroubledAt < LOADING_MILLIS;
-  showProblem(
-    swarm ? (rests || isLoading ? null : swarm.problem && (showsDetails() ? swarm.problem : UNABLE)) : absence(),
-  );
+  const ofModel = rests || isLoading ? null : swarm?.problem && (showsDetails() ? swarm.problem : UNABLE);
+  showProblem(swarm ? (missingMachine(model?.wait) ?? ofModel ?? null) : absence());
   if (rests) showNoPipeline(model);
   else showSwarm(swarm);
   announceTo(model && !rests && swarm?.stages.some(({ experts }) => experts) ? model.id : "");
+}
+
+/** @param {import("./api.js").State} [wait] of the chosen model */
+function missingMachine(wait) {
+  if (!wait || !needsMachine(wait)) return undefined;
+  const other = wait.alternative ? `, or choose ${label(wait.alternative)}, which can answer now` : "";
+  return { message: inWords(wait), remedy: `${wait.kind === "machine_off" ? "Switch it on" : "See to it"}${other}.` };
 }
 
 /** What to say while the machine does not answer. */
@@ -131,7 +138,7 @@ function showChosenModel() {
   offerModel(model);
   showKeeping();
   // A feed stays with the coordinator that it began with, so it misses one that has started since.
-  const isStale = store && model && model.state !== NOT_LOADED && fileInFeed !== undefined && fileInFeed !== model.file;
+  const isStale = store && model && model.state !== NOT_LOADED && fileInFeed !== undefined && fileInFeed !== model.loadedFile;
   if ((model?.id ?? "") === followed && !isStale) return;
   fileInFeed = undefined;
   followed = model?.id ?? "";

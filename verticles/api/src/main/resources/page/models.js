@@ -7,14 +7,14 @@ import { copyNews, keptModel } from "./kept-model.js";
 import { refusal } from "./key.js";
 import { isAlone, wayNews } from "./machine-choice.js";
 import { me } from "./person.js";
-import { chats } from "./prompt.js";
+import { chats, sees, thinks } from "./prompt.js";
 import { load, save } from "./storage.js";
 
 /**
  * @typedef {{size: number, quantization: string, digest: string}} Meta
  * @typedef {{id: string, ready: boolean, capabilities: string[], trained_for?: string[], context_length?: number, num_ctx?: number, meta?: Meta}} Card
- * @typedef {{name: string, state: string, reason?: string, requests: number}} Load
- * @typedef {Card & {file: string, state: string, reason?: string, requests?: number, takesRequests: boolean}} Model
+ * @typedef {{name: string, state: string, reason?: string, wait?: import("./api.js").State, loaded_as?: string, requests: number}} Load
+ * @typedef {Card & {file: string, loadedFile?: string, state: string, reason?: string, wait?: import("./api.js").State, requests?: number, takesRequests: boolean}} Model
  * @typedef {{machine: string, online: boolean, bytes: number, source_bytes: number, linked_bytes: number}} Disk
  * @typedef {{name: string, file: string, source: string, size: number, state: string, reason?: string, completed: number, total: number, missing: string[], has_adapter: boolean, disks: Disk[]}} Stored
  * @typedef {{may_change: boolean, models: Stored[]}} Store
@@ -119,7 +119,9 @@ async function refresh() {
       ...card,
       file,
       state: found?.state ?? otherwise,
+      loadedFile: found?.loaded_as ? fileOf(found.loaded_as) : file,
       reason: found?.reason,
+      wait: found?.wait,
       requests: found?.requests,
       takesRequests: card.ready || Boolean(loads),
     };
@@ -132,14 +134,19 @@ export function label(id) {
   return worded(models.filter((each) => short(each.id) === short(id)).length > 1 ? id : short(id), id);
 }
 
+/** @param {Model} model */
+function marked(model) {
+  const marks = [sees(model) && "sees pictures", thinks(model) && "thinks"].filter(Boolean).join(", ");
+  return label(model.id) + (marks && ` (${marks})`);
+}
+
 function show() {
   const chosen = chosenModel();
-  const names = choices()
-    .map(({ id }) => id)
-    .sort((a, b) => a.localeCompare(b));
   update(
     picker,
-    names.map((id) => element("option", { value: id }, label(id))),
+    choices()
+      .sort((a, b) => a.id.localeCompare(b.id))
+      .map((each) => element("option", { value: each.id }, marked(each))),
   );
   picker.hidden = !chosen;
   if (chosen && picker.value !== chosen.id) picker.value = chosen.id;

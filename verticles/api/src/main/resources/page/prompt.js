@@ -17,6 +17,9 @@ export const chats = (model) => model.capabilities.includes("tools") || !model.m
 /** @param {Model} [model] */
 export const sees = (model) => Boolean(model?.capabilities.includes("vision"));
 
+/** @param {Model} [model] */
+export const thinks = (model) => Boolean(model?.capabilities.includes("thinking"));
+
 /** @param {Message[]} history a question without an answer is left out: it may be the one that was too long */
 export const answered = (history) =>
   history.filter(({ role, content }, i) => (role === "user" ? history[i + 1]?.content !== "" : content));

@@ -12,6 +12,7 @@ import { keyProblem } from "./person.js";
 import { PROMPT_SHARE, pictures, promptFields } from "./prompt.js";
 import { anyOf } from "./signals.js";
 import { generateByPeers } from "./tab.js";
+import { inWords } from "./waits.js";
 
 /**
  * @import { Answer } from "./answers.js"
@@ -42,6 +43,7 @@ export async function write(answer) {
     if (signal.aborted || (failure instanceof Refusal && failure.code === "stopped")) return true;
     const otherwise = failure instanceof DeviceTrouble ? failure.message : BROKEN;
     reply.error = failure instanceof Refusal ? explain(failure, history[history.length - 1], reply) : otherwise;
+    reply.alternative = (failure instanceof Refusal && failure.wait?.alternative) || undefined;
     // There is no room to go on.
     if (failure instanceof Refusal && failure.code === "context_length_exceeded") reply.complete = true;
     return false;
@@ -54,7 +56,8 @@ export async function write(answer) {
  * @param {Message} question
  * @param {Message} reply
  */
-function explain({ code, status, message }, { files = [] }, reply) {
+function explain({ code, status, message, wait }, { files = [] }, reply) {
+  if (wait) return `${inWords(wait)}.`;
   const problem = status === 401 && keyProblem();
   if (problem) return `${sentence(problem.message)} ${problem.remedy}`;
   if (code !== "context_length_exceeded") return worded(PLAIN_REFUSALS[code] ?? sentence(message), sentence(message));
@@ -128,7 +131,7 @@ async function onDevice(answer) {
 
   reply.note = who;
   reply.model = model.id;
-  answer.awaits("Loading the model");
+  answer.awaits({ kind: "loading", text: "Loading the model" });
   // Another model cannot go on with half a thought.
   if (!begun) reply.thought = undefined;
   const most = PROMPT_SHARE * (model.context_length ?? Infinity);
@@ -144,7 +147,8 @@ async function onDevice(answer) {
   const noteFreeze = () => Object.assign(reply, { note: `${who} The system paused this tab meanwhile.` });
   document.addEventListener("resume", noteFreeze);
   try {
-    for await (const { choices } of generateHere(body, signal, () => answer.awaits("Reading the conversation"))) {
+    const onLoaded = () => answer.awaits({ kind: "reading_prompt", text: "Reading the conversation" });
+    for await (const { choices } of generateHere(body, signal, onLoaded)) {
       if (signal.aborted) continue; // wllama ends the loop itself, by an error that must be taken.
       const [{ delta, text, finish_reason } = {}] = choices;
       reply.content += delta?.content ?? text ?? "";

@@ -37,6 +37,16 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
         return all().mapToLong(Report::memoryBytes).sum();
     }
 
+    /** By sizes alone. A model that is larger than all memory pages its experts, or cannot run, so its size says nothing. */
+    boolean hasMemoryFor(Loadable model, List<Loadable> beside) {
+        long memory = memoryBytes();
+        return Stream.concat(beside.stream().filter(other -> !other.pinned()), Stream.of(model))
+                        .mapToLong(Loadable::bytes)
+                        .filter(bytes -> bytes <= memory)
+                        .sum()
+                <= memory;
+    }
+
     /** Those of an earlier load of the model are left out. */
     Map<NodeId, Runner> runners(Load load) {
         var found = new LinkedHashMap<NodeId, Runner>();

@@ -5,7 +5,7 @@ package shoal.codec.residency;
  *
  * @param file the name by which coordinators know it
  * @param edition changes when that name comes to mean other weights or defaults
- * @param weights the same for all copies of a model, of which one is loaded at a time
+ * @param weights the same for all names of the same weights and adapters, which have one coordinator at a time
  * @param bytes 0 if unknown
  * @param kept whether it is loaded unasked, and has no keep-alive unless a request names one
  * @param pinned whether it must stay, because a machine that cannot ask for it to be loaded may use it

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -14,6 +15,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.MachineShortage;
+import shoal.codec.internal.residency.ModelServingNodes;
 
 /**
  * Decides which models are loaded and evicted, on the machine that is the swarm's steward. Models get room in the order of their
@@ -42,8 +45,14 @@ final class ModelLoadController {
     /** For whom a model has left. Its size alone would let it return, and take the memory again before the other has loaded. */
     private final Map<String, String> yieldsTo = new HashMap<>();
 
+    /** The models that were loaded ahead of the one whose turn it is, by that one. Each may pass it once, so it does not starve. */
+    private final Map<String, Set<String>> passers = new HashMap<>();
+
     /** A coordinator's first plan may have been made before it knew all nodes. */
     private final Map<String, Long> lacksSinceNanos = new HashMap<>();
+
+    /** The nodes of each loaded model's last pipeline. */
+    private final Map<String, List<NodeId>> placedOn = new HashMap<>();
 
     /** The swarm's models, and the removed ones that are still loaded. */
     private final Map<String, Loadable> known = new HashMap<>();
@@ -77,6 +86,7 @@ final class ModelLoadController {
         swarm = now;
         nowNanos = nanos;
         known.keySet().retainAll(plan.keySet());
+        placedOn.keySet().retainAll(plan.keySet());
         known.putAll(swarm.models());
         turns.observe(plan.values(), swarm, nanos);
         before.values().forEach(this::tend);
@@ -84,6 +94,7 @@ final class ModelLoadController {
         lineUp();
         lacksSinceNanos.keySet().retainAll(line);
         yieldsTo.values().retainAll(line);
+        passers.keySet().retainAll(line);
         line.stream().filter(this::lacksRoom).forEach(file -> lacksSinceNanos.putIfAbsent(file, nanos));
         if (plan.size() < before.size()) {
             settledNanos = nanos + SETTLE_NANOS;
@@ -107,7 +118,8 @@ final class ModelLoadController {
             }
         } else if (!(swarm.models().get(file) instanceof Loadable model
                         && model.edition().equals(load.edition()))
-                || isIdle(load) && (nowNanos >= uses.expiryNanos(file, swarm) || hasFailed(load))) {
+                || isIdle(load)
+                        && (nowNanos >= uses.expiryNanos(file, swarm) || hasFailed(load) || hasLostItsRoom(load))) {
             plan.put(file, load.leave());
         } else if (!swarm.isPinned(file)
                 && !swarm.isBusy(file)
@@ -119,6 +131,9 @@ final class ModelLoadController {
             evict(load); // Two stewards have loaded copies of one model.
         } else if (swarm.foremost(load).state() == Runner.State.READY) {
             plan.put(file, load.started());
+            if (!swarm.foremost(load).nodes().isEmpty()) {
+                placedOn.put(file, ModelServingNodes.of(swarm.foremost(load)).placed());
+            }
         }
     }
 
@@ -126,6 +141,16 @@ final class ModelLoadController {
         return load.starter() != null
                 && !swarm.isKept(load.file())
                 && swarm.foremost(load).state().isTrouble();
+    }
+
+    /** As after a lower memory setting. One that has lost a machine stays, and tells which it needs. */
+    private boolean hasLostItsRoom(Load load) {
+        Runner runner = swarm.foremost(load);
+        return !swarm.isKept(load.file())
+                && (runner.state() == Runner.State.LACKS_ROOM
+                        || MachineShortage.of(runner) instanceof MachineShortage shortage
+                                && placedOn.get(load.file()) instanceof List<NodeId> nodes
+                                && shortage.working().containsAll(nodes));
     }
 
     private boolean isIdle(Load load) {
@@ -162,11 +187,7 @@ final class ModelLoadController {
                 continue; // Were it to make room, it would evict the model that it waits for.
             }
             if (load == null && fits(model, plan.values())) {
-                // A small model need not wait for the last answers of a large one.
-                if (!isClearing()
-                        && (blocked == null
-                                || isSmall(model.file(), blocked)
-                                        && plan.values().stream().anyMatch(Load::leaving))) {
+                if (!isClearing() && (blocked == null || mayPass(model, blocked))) {
                     load(
                             model,
                             model.pinned()
@@ -185,6 +206,24 @@ final class ModelLoadController {
         }
     }
 
+    /** A model that fits need not wait with one that cannot be loaded before other models' answers have ended. */
+    private boolean mayPass(Loadable model, Loadable blocked) {
+        if (isSmall(model.file(), blocked) && plan.values().stream().anyMatch(Load::leaving)) {
+            return true;
+        }
+        return waitsForAnswers(blocked)
+                && !model.weights().equals(blocked.weights())
+                && passers.computeIfAbsent(blocked.file(), _ -> new HashSet<>()).add(model.file());
+    }
+
+    private boolean waitsForAnswers(Loadable blocked) {
+        return plan.values().stream()
+                .filter(load -> !load.file().equals(blocked.file())
+                        && !passers.getOrDefault(blocked.file(), Set.of()).contains(load.file()))
+                .anyMatch(
+                        load -> swarm.isBusy(load.file()) && (load.leaving() || turns.hasTurn(load, swarm, nowNanos)));
+    }
+
     /** Layers that are about to go would make a coordinator place its own badly. */
     private boolean isClearing() {
         return nowNanos < settledNanos + SETTLE_NANOS
@@ -195,25 +234,21 @@ final class ModelLoadController {
         return swarm.models().get(file) instanceof Loadable model && model.bytes() <= beside.bytes() / SMALL;
     }
 
-    /** A model that is larger than all memory pages its experts, or cannot run, so its size says nothing. */
     private boolean fits(Loadable model, Collection<Load> beside) {
-        long memory = swarm.memoryBytes();
         List<Loadable> others = beside.stream()
                 .flatMap(load -> Stream.ofNullable(known.get(load.file())))
                 .toList();
         return others.stream().noneMatch(other -> other.weights().equals(model.weights()))
-                && Stream.concat(others.stream().filter(other -> !other.pinned()), Stream.of(model))
-                                .mapToLong(Loadable::bytes)
-                                .filter(bytes -> bytes <= memory)
-                                .sum()
-                        <= memory;
+                && swarm.hasMemoryFor(model, others);
     }
 
-    /** Idle ones first, and of those the least recently used. One with an earlier turn stays until its requests are admitted. */
+    /** Idle ones first, and of those the least recently used. One with an earlier turn stays until its requests are admitted, and one that has passed while it delays nobody. */
     private List<Load> victims(Loadable model) {
         return plan.values().stream()
                 .filter(load -> !load.leaving()
                         && !swarm.isPinned(load.file())
+                        && !(passers.getOrDefault(model.file(), Set.of()).contains(load.file())
+                                && waitsForAnswers(model))
                         && !line.subList(0, line.indexOf(model.file()) + 1).contains(load.file()))
                 .sorted(Comparator.comparing((Load load) -> !isIdle(load))
                         .thenComparingLong(load -> uses.usedNanos(load.file())))

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.models.Supply;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.residency.ModelRequestCounts.Hold;
 
 /** Admits the requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */
@@ -246,10 +246,10 @@ final class RequestAdmission {
     }
 
     /** Tells the requests that still wait why, if that is news. */
-    void explain(Map<String, Load> plan, ClusterReports swarm) {
+    void explain(Map<String, RequestStatus> waits) {
         byModel.forEach((file, own) -> {
-            if (own.longestWaiting() != null) {
-                own.explain(reason(file, plan, swarm), effects);
+            if (own.longestWaiting() != null && waits.get(file) instanceof RequestStatus wait) {
+                own.explain(wait.sentence(), effects);
             }
         });
     }
@@ -313,32 +313,5 @@ final class RequestAdmission {
     private void refuse(Hold hold, String why) {
         remove(hold.wish.request());
         effects.accept(new ResidencyEffect.Refuse(hold.wish.request(), why));
-    }
-
-    String reason(String file, Map<String, Load> plan, ClusterReports swarm) {
-        Load load = plan.get(file);
-        String name = swarm.name(file);
-        if (load != null && load.leaving()) {
-            return name + " is leaving the memory, and is loaded again in its turn";
-        }
-        Runner.State state = load == null ? null : swarm.foremost(load).state();
-        String why = load == null ? "" : swarm.foremost(load).why();
-        Supply supply = files.supplyOf(file);
-        if (supply.kind() != Supply.Kind.AT_HAND && supply.kind() != Supply.Kind.COMING) {
-            return name + " waits for its files: " + supply.why().replaceFirst("\\.$", "");
-        }
-        why = why.isEmpty() ? supply.why() : why;
-        if (state == Runner.State.STUCK || state == Runner.State.NOT_FOUND) {
-            return name + " cannot be loaded at present" + (why.isEmpty() ? "; shoal status says why" : ": " + why);
-        }
-        if (state != null && state != Runner.State.LACKS_ROOM || plan.isEmpty()) {
-            return name + " is loading" + (why.isEmpty() ? "" : ": " + why);
-        }
-        String busy = plan.values().stream()
-                .filter(other -> other.leaving() && swarm.isBusy(other.file()))
-                .map(other -> swarm.name(other.file()))
-                .collect(Collectors.joining(" and "));
-        return name + " waits for memory"
-                + (busy.isEmpty() ? "" : ", until the running answers of " + busy + " have ended");
     }
 }

@@ -19,6 +19,7 @@ import shoal.codec.internal.Internal;
 import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.internal.residency.ModelServingNodes;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.Supply;
@@ -54,6 +55,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private final ModelLoadController steward;
     private final RequestAdmission admissions;
     private final CoordinatorReconciler runners;
+    private final WaitDiagnosis diagnosis;
 
     private final Map<NodeId, List<CoordinatorCard>> polled = new LinkedHashMap<>();
     private final Deque<Long> looks = new ArrayDeque<>();
@@ -64,6 +66,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     private Map<String, Loadable> models = Map.of();
     private List<NodeId> coordinators = List.of();
     private Map<String, Load> plan = Map.of();
+    private Map<String, RequestStatus> waits = Map.of();
     private Set<String> held = Set.of();
     private Set<String> kept = Set.of();
     private List<String> busy = List.of();
@@ -84,6 +87,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         steward = new ModelLoadController(self, boot, uses);
         admissions = new RequestAdmission(self, uses, effects::add);
         runners = new CoordinatorReconciler(self, effects::add);
+        diagnosis = new WaitDiagnosis(admissions.files, () -> inventory, this::machines);
     }
 
     /** Refuses the requests whose files cannot come. The driver must then answer {@link ResidencyEffect.AskSupply}. */
@@ -156,9 +160,24 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         return followed != 0 && !isOrphan;
     }
 
-    public SwarmPicture picture(long nowNanos) {
+    /**
+     * Why each model that is loaded or asked for does not answer, by its file. Those that answer have no entry.
+     *
+     * @hidden
+     */
+    @Internal
+    public Map<String, RequestStatus> waits() {
+        return waits;
+    }
+
+    private Map<NodeId, SwarmPicture.Seen> machines() {
         Map<NodeId, SwarmPicture.Seen> machines = neighbours.seen();
         machines.put(self, new SwarmPicture.Seen(SwarmPicture.Presence.ON, disk, true));
+        return machines;
+    }
+
+    public SwarmPicture picture(long nowNanos) {
+        Map<NodeId, SwarmPicture.Seen> machines = machines();
         List<String> order = List.copyOf(models.keySet());
         Predicate<CoordinatorCard> isOn = card -> !(machines.get(card.coordinator()) instanceof SwarmPicture.Seen seen)
                 || seen.presence() != SwarmPicture.Presence.OFF;
@@ -190,7 +209,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
     }
 
     private ModelState state(String file, ClusterReports swarm, long nowNanos) {
-        String reason = admissions.reason(file, plan, swarm);
+        String reason = waits.get(file) instanceof RequestStatus wait ? wait.sentence() : "";
         if (!(plan.get(file) instanceof Load load)) {
             return new ModelState(file, ModelState.Phase.WAITING, reason, null, 0, List.of(), List.of());
         }
@@ -232,7 +251,8 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
             changed = true;
         }
         ClusterReports swarm = reports(nowNanos);
-        admissions.explain(plan, swarm);
+        waits = diagnosis.review(plan, swarm, isOrphan);
+        admissions.explain(waits);
         busy = plan.keySet().stream().filter(swarm::isBusy).toList();
         if (!kept.equals(plan.keySet())) {
             kept = Set.copyOf(plan.keySet());

@@ -14,7 +14,7 @@ import shoal.codec.base.NodeId;
  * @param replica whether it serves alone beside the leader, as only Shoal 0.5 and earlier do
  * @param busy whether it has requests, from whichever client
  * @param nodes those that compute, its pipeline's first. One may be named several times
- * @param candidates empty, except from Shoal 0.5 and earlier
+ * @param candidates of one that is stuck for lack of machines: itself, and the nodes that work. Else empty, except from Shoal 0.5 and earlier
  * @param why what a load waits for, or why it cannot go on, as a sentence without a full stop; empty if it says nothing
  * @param card null from a version that sends none, and until the coordinator has started
  */

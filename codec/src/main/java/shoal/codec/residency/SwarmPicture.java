@@ -8,6 +8,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.Internal;
+import shoal.codec.internal.residency.SharedWeights;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
@@ -129,7 +131,30 @@ public record SwarmPicture(
     }
 
     public ModelCard model(String file) {
-        return model(file, inventory.model(file).map(SwarmModel::preset).orElse(ModelPreset.NONE));
+        ModelPreset preset = inventory.model(file).map(SwarmModel::preset).orElse(ModelPreset.NONE);
+        ModelCard own = model(file, preset);
+        String loaded = loadedAs(file);
+        if (loaded.equals(file)) {
+            return own;
+        }
+        ModelCard shared = model(loaded, preset);
+        int context = (shared.accepting() ? shared : own).facts().contextLength();
+        return new ModelCard(
+                file,
+                shared.ready(),
+                shared.accepting(),
+                own.facts().with(context, own.facts().chatTemplate()),
+                preset);
+    }
+
+    /**
+     * The file under which a model's weights are in memory, or on their way there; else its own.
+     *
+     * @hidden
+     */
+    @Internal
+    public String loadedAs(String file) {
+        return SharedWeights.loadedAs(this, file);
     }
 
     /** Only a coordinator that takes requests knows how much context its nodes hold. */
@@ -165,7 +190,7 @@ public record SwarmPicture(
 
     /** @param name one that no model has stands for this process's first running model */
     public Overview overview(String name) {
-        String named = fileOf(name);
+        String named = loadedAs(fileOf(name));
         boolean exists = inventory.model(named).isPresent() || found().anyMatch(named::equals);
         String file = exists ? named : firstRunning();
         return cardsOf(file)

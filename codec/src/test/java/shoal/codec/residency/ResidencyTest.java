@@ -301,10 +301,10 @@ class ResidencyTest {
     }
 
     @Test
-    void onlyASmallModelOvertakesOneThatWaitsForRoom() {
+    void modelsThatFitOvertakeOneThatWaitsForRoom() {
         has(model("a", 60), model("b", 60), model("medium", 7), model("small", 6));
         Stream.of("a", "b", "medium", "small").forEach(this::ask);
-        assertEquals(Set.of("a", "small"), loaded);
+        assertEquals(Set.of("a", "medium", "small"), loaded);
     }
 
     @Test
@@ -313,5 +313,42 @@ class ResidencyTest {
         use("guest", "small");
         machine.feed(new ResidencyInput.Unload("guest"));
         assertEquals(Set.of("small"), loaded);
+    }
+
+    @Test
+    void aModelThatFitsPassesOneThatWaitsForMemoryButOnlyOnce() {
+        has(model("a", 40), model("b", 90), model("c", 40));
+        long running = ask("a");
+        long waiting = ask("b");
+        long passing = ask("c");
+        assertEquals("admitted", told.get(passing));
+        assertEquals("admitted", told.get(ask("c")), "while it delays nobody, it stays");
+        machine.feed(new ResidencyInput.Release(requests));
+
+        machine.feed(new ResidencyInput.Release(running));
+        assertEquals("b waits for memory, until the running answers of c have ended", told.get(waiting));
+        long late = ask("a");
+        assertEquals("a waits for its turn, which comes after that of b", told.get(late));
+        machine.feed(new ResidencyInput.Release(passing));
+        assertEquals("admitted", told.get(waiting));
+    }
+
+    @Test
+    void aNameThatAnOlderMachineHasLoadedByItselfIsNotTakenForALackOfMemory() {
+        has(model("a", 10), new Loadable("pirate", "pirate", "", "a", 10, false, false), model("c", 40));
+        ask("a");
+        assertEquals(
+                "pirate is loaded once a, which has the same weights, has left the memory", told.get(ask("pirate")));
+        assertEquals("admitted", told.get(ask("c")));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"STUCK", "LACKS_ROOM"})
+    void anIdleModelLeavesWhenItsMachineOffersTooLittleMemory(Runner.State lack) {
+        has(model("a", 40));
+        use("a");
+        machine.feed(new ResidencyInput.Ran(
+                runs.get("a"), new Runner(lack, null, null, false, false, List.of(), List.of(DESK, DESK))));
+        assertEquals(Set.of(), loaded);
     }
 }

@@ -300,7 +300,7 @@ class TwoMachinesTest {
         laptop.machine.feed(new ResidencyInput.Unreachable(desk.id));
         assertFalse(laptop.residency.hasSteward());
         pass(9);
-        assertEquals("a is loading", told.get(request));
+        assertEquals("no machine that could load a answers", told.get(request));
         pass(2.5);
         assertTrue(told.get(request).startsWith("refused: no machine that could load a answers"), told::toString);
     }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.internal.kernel.EncoderDevice;
 import shoal.bridge.internal.kernel.EncoderRows;
@@ -17,6 +18,7 @@ import shoal.bridge.kernel.host.HostEncoder;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostKernels;
+import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.base.MalformedException;
 import shoal.codec.internal.Internal;
@@ -33,6 +35,8 @@ public final class Projector implements AutoCloseable {
     private final VisionWeights weights;
     private final PatchEmbedding embedding;
     private @Nullable EncoderDevice device;
+    private final Runnable afterLayer;
+    private volatile double done;
 
     /**
      * @param settings of CPU kernels
@@ -40,6 +44,8 @@ public final class Projector implements AutoCloseable {
      */
     public Projector(TensorSource file, KernelSettings settings) {
         config = ProjectorConfig.of(file.header());
+        // No account of memory counts a projector, so only one layer of it is resident at a time.
+        afterLayer = file instanceof ModelFile mapped ? mapped::releasePages : () -> {};
         kernels = (HostKernels) KernelChoice.of(settings).provider().open(settings);
         try {
             weights = new VisionWeights(file, kernels, config.kind() != ProjectorKind.GEMMA4UV);
@@ -99,6 +105,16 @@ public final class Projector implements AutoCloseable {
     }
 
     /**
+     * The part of the present picture that is encoded, from 0 to 1. Any thread may ask.
+     *
+     * @hidden
+     */
+    @Internal
+    public double progress() {
+        return done;
+    }
+
+    /**
      * A vector for each token, row by row. The bits depend neither on the CPU's kernels nor on the number of threads.
      *
      * @param pixels as {@link ProjectorConfig#resize} gives them
@@ -112,8 +128,11 @@ public final class Projector implements AutoCloseable {
                     + " pixels was not resized for this projector");
         }
         List<float[]> tiles = new ArrayList<>();
-        for (Pixels tile : tiling == null ? List.of(pixels) : tiling.tiles(pixels)) {
-            tiles.add(new Pass(new Patches(tile, config.patch(), config.merge()), cancelled).run());
+        List<Pixels> parts = tiling == null ? List.of(pixels) : tiling.tiles(pixels);
+        for (Pixels tile : parts) {
+            double before = (double) tiles.size() / parts.size();
+            IntConsumer layersDone = layers -> done = before + (double) layers / weights.layers / parts.size();
+            tiles.add(new Pass(new Patches(tile, config.patch(), config.merge()), cancelled, layersDone).run());
         }
         float[] vectors = joined(tiles);
         if (!isFinite(vectors)) {
@@ -154,12 +173,14 @@ public final class Projector implements AutoCloseable {
         private final HostEncoder encoder = kernels.encoder();
         private final Patches patches;
         private final BooleanSupplier cancelled;
+        private final IntConsumer layersDone;
 
         private final float[] stream;
         private final float[] queries;
         private final float[] vectors;
 
-        Pass(Patches patches, BooleanSupplier cancelled) {
+        Pass(Patches patches, BooleanSupplier cancelled, IntConsumer layersDone) {
+            this.layersDone = layersDone;
             this.patches = patches;
             this.cancelled = cancelled;
 
@@ -189,7 +210,9 @@ public final class Projector implements AutoCloseable {
             try (HostEncoder.Attention attention =
                     encoder.attention(patches.count(), weights.heads, weights.headSize)) {
                 for (int layer = 0; layer < weights.layers; layer++) {
+                    layersDone.accept(layer);
                     layer(tower, rope, layer, attention);
+                    afterLayer.run();
                 }
             }
             return vectors;
@@ -201,6 +224,7 @@ public final class Projector implements AutoCloseable {
                 for (int next = 0; next < weights.layers; next++) {
                     requireWanted();
                     int layer = next;
+                    layersDone.accept(layer);
                     encoding.compute(graph -> {
                         VisionTower.Heads heads = tower.heads(layer, graph.stream());
                         EncoderRows attended = graph.attend(

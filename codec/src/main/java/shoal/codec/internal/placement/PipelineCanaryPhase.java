@@ -93,7 +93,7 @@ final class PipelineCanaryPhase {
         if (routes.serving != null) {
             watched.addAll(routes.serving.nodes());
         } else if (running.phase == Phase.TRYING) {
-            routes.waitingFor = "a canary token to pass through all stages";
+            routes.waitingFor = "the machines to try their layers";
         }
         turn.add(new UpkeepEffect.Watch(watched));
         turn.add(

@@ -2,6 +2,7 @@ package shoal.codec.internal.placement;
 
 import static shoal.codec.internal.placement.ReconcileContext.NEVER;
 
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -117,6 +118,11 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
                 && (routes.draining
                         || registry.working().size() < routes.needed
                         || failures.lacksMemory() && (isStuck() || repeatsFailure()));
+    }
+
+    /** Those that are there, and take work. */
+    public Collection<NodeId> workingNodes() {
+        return registry.working().stream().map(Member::id).toList();
     }
 
     public boolean lacksMemory() {

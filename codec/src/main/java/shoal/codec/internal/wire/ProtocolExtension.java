@@ -8,7 +8,11 @@ public enum ProtocolExtension {
     KV,
 
     /** The sender names each type of KV cache in the order of its KV backups, and expects the same. */
-    ARITHMETIC;
+    ARITHMETIC,
+    /** The sender's coordinators answer for each name of their weights, with the preset and the projector that a job brings. */
+    VARIANTS,
+    /** The sender takes {@code WAITING}, with a percent as its message, while a node encodes its picture. */
+    PICTURE_PROGRESS;
 
     public String text() {
         return name().toLowerCase(Locale.ROOT);

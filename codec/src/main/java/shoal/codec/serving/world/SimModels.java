@@ -21,6 +21,7 @@ import shoal.codec.residency.Loadable;
  *   <li>Away from faults, every request is answered by a real coordinator and its stages, also while a client asks another large model without a pause.
  *   <li>No coordinator is stopped while it has an answer. Away from faults, none is stopped while a request is on its way to it.
  *   <li>Away from faults, the small model is never evicted.
+ *   <li>The reason that a machine gives for a wait is true ({@link SimWaitCheck}).
  *   <li>After their keep-alives, no coordinator and no layer is left on any machine.
  *   <li>After the faults every machine's cluster state is true, and all have one list. No pull is left, and no file of a removed model.
  *   <li>Away from faults, a model that two members pull at once is fetched once.

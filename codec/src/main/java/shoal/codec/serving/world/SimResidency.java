@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.residency.ClusterSummary;
+import shoal.codec.internal.residency.MachineShortage;
 import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
@@ -48,6 +49,7 @@ final class SimResidency {
     private final SimModels models;
     private final SimProcess process;
     private final Residency state;
+    private final SimWaitCheck reasons;
     private final Consumer<ResidencyInput> driver;
     private final Map<SimCoordinator, Started> coordinators = new LinkedHashMap<>();
     private final Map<Long, Asked> requests = new HashMap<>();
@@ -70,6 +72,7 @@ final class SimResidency {
                 .watchingFiles();
         driver = process.drive(state, new ResidencyInput.Tick(), this::carryOut);
         disk = new SimDisk(this, models, stored);
+        reasons = new SimWaitCheck(models, this);
     }
 
     void start() {
@@ -89,6 +92,7 @@ final class SimResidency {
     private void beat() {
         List.copyOf(coordinators.keySet()).forEach(this::tellOf);
         dropUnusedLayers();
+        reasons.check(state.waits(), process.nowNanos());
         for (SimHost older : host.cluster.hosts) {
             if (older.spec.older() && older.spec.coordinates()) {
                 boolean answers = older.process().runs() && host.cluster.streams.reaches(host, older);
@@ -114,14 +118,15 @@ final class SimResidency {
                                             engine.pipelines())
                                     .toList()
                             : List.of();
+            Runner.State load = own.state.loadState(own.nodes::fitsAlone, own.nodes.hasMet());
             var now = new Runner(
-                    own.state.loadState(own.nodes::fitsAlone, own.nodes.hasMet()),
+                    load,
                     null,
                     own.state.succession().leader(),
                     false,
                     own.state.requestCount() > 0,
                     nodes,
-                    List.of(),
+                    MachineShortage.toList(host.id, load, own.state.upkeep().reconciler()),
                     "",
                     card(own, host));
             if (!now.equals(told)) {
@@ -288,6 +293,10 @@ final class SimResidency {
     boolean has(String file) {
         return state.states(process.nowNanos()).stream()
                 .anyMatch(each -> each.file().equals(file) && each.phase() == ModelState.Phase.LOADED);
+    }
+
+    boolean hasRequestFor(String file) {
+        return requests.values().stream().anyMatch(asked -> asked.file().equals(file));
     }
 
     boolean hasRequests() {

@@ -242,6 +242,7 @@ public final class ApiVerticle extends VerticleBase {
         var keys = new ApiKeyAuthenticator(environment.localSecret(), access, key, people);
 
         var clusterView = new ClusterStateView(bus, inner, hasRoster);
+        clusterView.watchCoordinators(endpoint, profile.cluster().name());
         var bodies = new JsonBodyParser(vertx, clusterView::user, budget);
         var proxy = new CoordinatorProxyClient(
                 endpoint, clusterView, own, metrics, profile.cluster().name());
@@ -313,7 +314,7 @@ public final class ApiVerticle extends VerticleBase {
         router.post("/v1/shoal/documents").handler(generator.documents()::answer);
 
         status.mount(router);
-        new RequestAdminRoutes(endpoint, bus, bodies, book, requests).mount(router);
+        new RequestAdminRoutes(endpoint, bus, bodies, book, requests, clusterView::waits).mount(router);
         new SwarmFeed(vertx, bus, models, metrics, endpoint.nodeId(), coordinating.get()).mount(router);
         peerRoute.mount(router, clusterView);
         new CopyRoutes(bus, store, listed, clusterView, profile).mount(router, peerRoute, bodies);

@@ -28,8 +28,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
     }
 
     private Future<?> prefetch(RoutingContext request, ObjectNode body, ModelCard model) {
-        return models.here()
-                .require(model)
+        return models.coordinator(request, model)
                 .ask(BusAddresses.ANNOUNCE_PROMPT, new ExpertPredictorQuery.AnnouncePrompt(text(body)))
                 // Which clusters a word matches, and how well, tells of everybody's earlier prompts.
                 .map(told -> CoordinatorProxyServer.asksOnly(request.request()) || isOfPerson(request)
@@ -69,8 +68,7 @@ record ExpertPredictorRoutes(ModelRouter models) {
                     "permission_denied",
                     "only a machine that may coordinate trains the gatekeeper. Run this on the owner's machine");
         }
-        return models.here()
-                .require(model)
+        return models.coordinator(request, model)
                 .ask(BusAddresses.GATEKEEPER, new ExpertPredictorQuery.AskExpertPredictor(clusters))
                 .onSuccess(told -> write(request, told));
     }

@@ -9,8 +9,10 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.CoordinatorCard;
@@ -22,6 +24,7 @@ import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestStatusJson;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -119,22 +122,41 @@ record StatusRoutes(
                 .onSuccess(swarm -> {
                     ObjectNode json = JsonResponses.object();
                     json.putArray("models")
-                            .addAll(swarm.loads().stream().map(this::load).toList());
+                            .addAll(swarm.loads().stream()
+                                    .flatMap(load -> names(swarm, load))
+                                    .toList());
                     JsonResponses.write(request, 200, json);
                 });
     }
 
-    private ObjectNode load(ModelState state) {
+    /** Programs look for the name that they have asked, so each name of the weights has an entry. */
+    private Stream<ObjectNode> names(SwarmPicture swarm, ModelState state) {
+        String name =
+                models.clusterView().stored(state.file()).map(SwarmModel::name).orElse(state.file());
+        return Stream.concat(
+                Stream.of(load(state, name)),
+                models.clusterView().namesOf(swarm, state).stream()
+                        .filter(model -> !model.servedFile().equals(state.file()))
+                        .map(model -> load(state, model.name()).put("loaded_as", name)));
+    }
+
+    private ObjectNode load(ModelState state, String name) {
+        RequestStatus wait = state.phase() == ModelState.Phase.LOADED
+                ? null
+                : models.clusterView().waitOf(state.file(), name);
         Optional<SwarmModel> model = models.clusterView().stored(state.file());
         ObjectNode json = JsonResponses.object()
-                .put("name", model.map(SwarmModel::name).orElse(state.file()))
+                .put("name", name)
                 .put("state", state.phase().name().toLowerCase(Locale.ROOT))
-                .put("reason", models.clusterView().spell(state.reason()))
+                .put("reason", wait == null ? models.clusterView().spell(state.reason()) : wait.sentence())
                 .put(
                         "size",
                         model.map(SwarmModel::facts).map(ModelFacts::sizeBytes).orElse(0L))
                 .put("requests", state.running())
                 .put("expires_in", state.expiresIn() instanceof Duration left ? Long.valueOf(left.toSeconds()) : null);
+        if (wait != null) {
+            json.set("wait", RequestStatusJson.write(wait));
+        }
         state.nodes().stream()
                 .map(id -> models.clusterView().spell(id.toShortHex()))
                 .forEach(json.putArray("machines")::add);

@@ -50,6 +50,10 @@ final class TrainedAdapterIT {
                             .ask(laptop, question("smollm2:135m", first, 12), false)
                             .text());
 
+            assertEquals(
+                    List.of("loaded", "loaded"),
+                    laptop.get("/v1/shoal/loads").findValuesAsString("state"),
+                    "side by side");
             Run refused = desk.attempt("cp", "stories-q8_0.gguf", "wrong", "--adapter", ADAPTER);
             assertNotEquals(0, refused.awaitExit());
             assertTrue(

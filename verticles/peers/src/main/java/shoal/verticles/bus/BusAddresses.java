@@ -15,6 +15,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.models.Supply;
@@ -274,6 +275,9 @@ public final class BusAddresses {
 
     /** The coordinators of another machine, by their models' files. */
     public static final Topic<Map<String, Runner>> RUNNERS = new Topic<>("local.runners");
+
+    /** As {@link Residency#waits}, whenever they change. */
+    public static final Topic<Map<String, RequestStatus>> MODEL_WAITS = new Topic<>("local.model-waits");
 
     /** Each of this process's coordinators tells how it is, whenever that changes. */
     public static final Topic<Runner> OWN_RUNNER = new Topic<>("local.own-runner");

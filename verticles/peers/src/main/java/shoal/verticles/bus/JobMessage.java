@@ -12,10 +12,12 @@ import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
@@ -119,6 +121,14 @@ public sealed interface JobMessage {
         }
     }
 
+    /**
+     * What a job's model has of its own, where its coordinator runs under another name of the same weights.
+     *
+     * @param preset with the catalogue's sampling
+     * @param projector null if it has none
+     */
+    record Variant(ModelPreset preset, Frame.@Nullable FileEntry projector) {}
+
     /** What a coordinator is asked to compute. */
     sealed interface Job extends JobMessage {
         /** No other job at that coordinator has it. */
@@ -144,6 +154,7 @@ public sealed interface JobMessage {
      * @param logprobs whether each token's log probability is told
      * @param scorePrompt whether the log probabilities of the prompt's tokens are told too
      * @param resumed null unless another coordinator has accepted the request before
+     * @param variant null for the coordinator's own model
      */
     record StartGeneration(
             String id,
@@ -157,17 +168,34 @@ public sealed interface JobMessage {
             boolean logprobs,
             boolean scorePrompt,
             Client client,
-            @Nullable Resumed resumed)
+            @Nullable Resumed resumed,
+            @Nullable Variant variant)
             implements Job {
         /** The same request for another text, or within other limits. */
         public StartGeneration asking(Prompt other, int tokens, List<String> stops, @Nullable Truncation cut) {
             return new StartGeneration(
-                    id, other, tokens, sampling, chosen, stops, endTokens, cut, logprobs, scorePrompt, client, resumed);
+                    id,
+                    other,
+                    tokens,
+                    sampling,
+                    chosen,
+                    stops,
+                    endTokens,
+                    cut,
+                    logprobs,
+                    scorePrompt,
+                    client,
+                    resumed,
+                    variant);
         }
 
         @Override
         public StartGeneration as(String other, @Nullable Resumed from) {
-            return with(other, client, from);
+            return with(other, client, from, variant);
+        }
+
+        public StartGeneration of(@Nullable Variant other) {
+            return with(id, client, resumed, other);
         }
 
         @Override
@@ -181,10 +209,11 @@ public sealed interface JobMessage {
                     id,
                     new Client(
                             client.answer(), user, client.form(), client.streamed(), client.receipt(), client.trace()),
-                    resumed);
+                    resumed,
+                    variant);
         }
 
-        private StartGeneration with(String job, Client of, @Nullable Resumed from) {
+        private StartGeneration with(String job, Client of, @Nullable Resumed from, @Nullable Variant model) {
             return new StartGeneration(
                     job,
                     prompt,
@@ -197,7 +226,8 @@ public sealed interface JobMessage {
                     logprobs,
                     scorePrompt,
                     of,
-                    from);
+                    from,
+                    model);
         }
     }
 
@@ -250,13 +280,18 @@ public sealed interface JobMessage {
     record PromptTooLong(int promptTokens, int contextLength) implements Admission, EmbedOutcome {}
 
     /** Asks for a prompt's tokens. The two flags apply to a text, as in {@code Tokenizer.encode}. */
-    record Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial, String user) implements JobMessage {
+    record Tokenize(
+            Prompt prompt,
+            boolean addSpecial,
+            boolean parseSpecial,
+            String user,
+            @Nullable Variant variant) implements JobMessage {
         public Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) {
-            this(prompt, addSpecial, parseSpecial, "");
+            this(prompt, addSpecial, parseSpecial, "", null);
         }
 
-        public Tokenize by(String other) {
-            return new Tokenize(prompt, addSpecial, parseSpecial, other);
+        public Tokenize by(String other, @Nullable Variant model) {
+            return new Tokenize(prompt, addSpecial, parseSpecial, other, model);
         }
     }
 
@@ -338,13 +373,22 @@ public sealed interface JobMessage {
          *
          * @param text as {@link PromptProgress#text}; empty if there is nothing to tell a client yet
          * @param percent -1 if it is not known
+         * @param isOfPictures whether the projector is at work, which comes first
          */
-        record Prefilling(String text, int percent, List<String> machines) implements GenerationEvent {
+        record Prefilling(String text, int percent, List<String> machines, boolean isOfPictures)
+                implements GenerationEvent {
             /** The request has left the queue. */
-            public static final Prefilling BEGUN = new Prefilling("", -1, List.of());
+            public static final Prefilling BEGUN = new Prefilling("", -1, List.of(), false);
 
             public Prefilling(PromptProgress prompt) {
-                this(prompt.text(), (int) (100L * prompt.read() / prompt.tokens()), prompt.machines());
+                this(prompt.text(), (int) (100L * prompt.read() / prompt.tokens()), prompt.machines(), false);
+            }
+
+            public RequestStatus state() {
+                return RequestStatus.counting(
+                        isOfPictures ? RequestStatus.Kind.LOOKING_AT_PICTURE : RequestStatus.Kind.READING_PROMPT,
+                        percent,
+                        text);
             }
         }
 

@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
+import shoal.codec.internal.residency.MachineShortage;
 import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.pipeline.Offloading;
@@ -263,7 +264,7 @@ final class ModelStateReporter {
                 false,
                 busy,
                 nodes,
-                List.of(),
+                MachineShortage.toList(peers.nodeId(), now, state.upkeep().reconciler()),
                 now == Runner.State.LOADING
                         ? state.upkeep().awaited()
                         : now == Runner.State.STUCK

@@ -7,7 +7,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,6 +18,7 @@ import shoal.bridge.internal.kernel.EncoderDevice;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.Projector;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
@@ -35,6 +38,7 @@ public final class ProjectorVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(ProjectorVerticle.class);
     private static final int MAX_WAITING = 8;
     private static final int MAX_MESSAGE = 300;
+    private static final long PROGRESS_MILLIS = 1000;
 
     private final PeerNetwork endpoint;
     private final CommandBus bus;
@@ -86,8 +90,16 @@ public final class ProjectorVerticle extends VerticleBase {
         var gone = new AtomicBoolean();
         stream.onClose(() -> gone.set(true)).onEnd(() -> gone.set(true));
         waiting++;
+        var running = new AtomicReference<@Nullable Projector>();
+        long timer = vertx.setPeriodic(PROGRESS_MILLIS, _ -> {
+            if (running.get() instanceof Projector projector && stream.peer().has(ProtocolExtension.PICTURE_PROGRESS)) {
+                stream.send(new Frame.Refused(ErrorCode.WAITING, String.valueOf((int) (100 * projector.progress()))));
+            }
+        });
         bring(image.projector())
-                .compose(file -> worker.executeBlocking(() -> encode(file, image, () -> stopped || gone.get())))
+                .compose(file ->
+                        worker.executeBlocking(() -> encode(file, image, running::set, () -> stopped || gone.get())))
+                .andThen(_ -> vertx.cancelTimer(timer))
                 .compose(vectors -> send(stream, vectors, 0))
                 .onComplete(_ -> waiting--)
                 .onFailure(failure -> {
@@ -114,11 +126,13 @@ public final class ProjectorVerticle extends VerticleBase {
         });
     }
 
-    private float[] encode(Path path, Frame.EncodePicture image, BooleanSupplier cancelled) throws IOException {
+    private float[] encode(Path path, Frame.EncodePicture image, Consumer<Projector> opened, BooleanSupplier cancelled)
+            throws IOException {
         long begun = System.nanoTime();
         try (ModelFile file = ModelFile.open(path);
                 var projector = new Projector(file, profile.compute().threads())) {
             projector.use(device.get());
+            opened.accept(projector);
             float[] vectors =
                     projector.encode(new Pixels(image.width(), image.height(), Frame.copy(image.rgb())), cancelled);
             LOG.info(

@@ -7,10 +7,14 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.internal.residency.ClusterSummary;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.Report;
 import shoal.codec.residency.Residency;
@@ -54,7 +58,7 @@ public final class ClusterStateVerticle extends VerticleBase {
 
     @Override
     public Future<?> start() {
-        driver = new StateMachineDriver<>(vertx, residency, new ResidencyInput.Tick(), this::carryOut);
+        driver = new StateMachineDriver<>(vertx, new Publishing(), new ResidencyInput.Tick(), this::carryOut);
         bus.listen(BusAddresses.CLUSTER_STATE_UPDATES, this::feed);
         bus.listen(BusAddresses.MEMORY_OFFERED, bytes -> {
             residency.offer(bytes);
@@ -76,6 +80,27 @@ public final class ClusterStateVerticle extends VerticleBase {
     public Future<?> stop() {
         driver.stop();
         return Future.succeededFuture();
+    }
+
+    /** The reasons for waits have no effect of their own, since {@link ResidencyEffect} can gain no case. */
+    private final class Publishing implements Machine<ResidencyInput, ResidencyEffect> {
+        private Map<String, RequestStatus> told = Map.of();
+
+        /** The HTTP server starts later, and hears them at its first look. */
+        @Override
+        public List<ResidencyEffect> handle(ResidencyInput input, long nowNanos) {
+            List<ResidencyEffect> effects = residency.handle(input, nowNanos);
+            if (!residency.waits().equals(told) || input instanceof ResidencyInput.Look && !told.isEmpty()) {
+                told = residency.waits();
+                bus.tell(BusAddresses.MODEL_WAITS, told);
+            }
+            return effects;
+        }
+
+        @Override
+        public long deadlineNanos() {
+            return residency.deadlineNanos();
+        }
     }
 
     private SwarmPicture clusterState() {

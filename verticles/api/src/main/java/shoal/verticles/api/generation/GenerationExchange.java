@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.serving.RequestFeature;
 import shoal.codec.wire.ErrorCode;
@@ -31,6 +32,9 @@ import tools.jackson.databind.node.ObjectNode;
 final class GenerationExchange {
     /** What all runs share. */
     record Shared(Vertx vertx, ModelRouter models, ResumableStreams streams, ApiMetrics metrics, Duration keepAlive) {}
+
+    /** The field of a journalled form that tells which name of the coordinator's weights was asked. */
+    static final String MODEL_FILE = "model_file";
 
     private final Shared shared;
     private final String id;
@@ -65,7 +69,7 @@ final class GenerationExchange {
     private String waitingReason = "";
 
     /** What the stream was last told to wait for, while machines take over. */
-    private String awaited = "";
+    private @Nullable RequestStatus awaited;
 
     private boolean hasSent;
     private boolean over;
@@ -130,7 +134,8 @@ final class GenerationExchange {
                         && !RequestFeature.combine(RequestFeature.SEVERAL_CHOICES, RequestFeature.RESUMABLE)) {
             return null;
         }
-        ObjectNode journal = form.journal().deepCopy().put("created", createdSeconds);
+        ObjectNode journal =
+                form.journal().deepCopy().put("created", createdSeconds).put(MODEL_FILE, model.file());
         return (trace == null ? journal : journal.put(TraceContext.HEADER, trace.traceparent())).toString();
     }
 
@@ -160,7 +165,7 @@ final class GenerationExchange {
         }
         begun.begin();
         if (!waitingReason.isEmpty()) {
-            log.comment(waitingReason);
+            log.awaits(forNode(waitingReason));
         }
         earlyNews.forEach(Runnable::run);
         earlyNews.clear();
@@ -171,7 +176,7 @@ final class GenerationExchange {
             return; // This wait may never end, so the client's own timeout decides.
         }
         if (streamed) {
-            log.comment("keep-alive");
+            log.keepAlive();
             // The events of a resumable stream must get the same numbers on the machine that takes it over.
             if (request != null && form.journal() == null) {
                 Objects.requireNonNull(answer).idle();
@@ -181,11 +186,18 @@ final class GenerationExchange {
         }
     }
 
-    private void awaits(String what) {
-        if (!over && waitingReason.isEmpty() && !what.equals(awaited) && form.framing() != StreamFraming.JSON_LINES) {
+    private void awaits(RequestStatus what) {
+        if (!over
+                && (waitingReason.isEmpty() || what.needsMachine())
+                && !what.equals(awaited)
+                && form.framing() != StreamFraming.JSON_LINES) {
             awaited = what;
-            log.comment(what);
+            log.awaits(what);
         }
+    }
+
+    private static RequestStatus forNode(String reason) {
+        return RequestStatus.of(RequestStatus.Kind.RECOVERING, "", List.of(), reason);
     }
 
     private void waits(String reason) {
@@ -193,12 +205,16 @@ final class GenerationExchange {
         if (!reason.isEmpty() && answer == null && (!streamed || form.framing() == StreamFraming.JSON_LINES)) {
             started.tryFail(ApiException.notReady(reason));
         } else if (!reason.isEmpty() && !reason.equals(waitingReason)) {
-            log.comment(reason);
+            log.awaits(forNode(reason));
         }
         waitingReason = reason;
     }
 
     private ApiException failure(int index, JobMessage refusal) {
+        return shared.models().clusterView().explain(asError(index, refusal), model);
+    }
+
+    private ApiException asError(int index, JobMessage refusal) {
         return switch (refusal) {
             case JobMessage.PromptTooLong overflow ->
                 ApiException.tooLong(

@@ -122,6 +122,7 @@ public record GenerationRequest(
                 logProbabilities,
                 scorePrompt,
                 client,
+                null,
                 null);
     }
 

@@ -12,6 +12,7 @@ import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.residency.SharedWeights;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
@@ -132,12 +133,7 @@ public final class GenerationService {
     public Future<JobMessage.Tokenized> tokenize(
             RoutingContext request, ModelCard model, Callable<JobMessage.Tokenize> reader) {
         return RequestFootprint.of(request)
-                .holdDuring(bodies.onWorker(request, reader)
-                        .compose(wish -> models.here()
-                                .require(model)
-                                .ask(
-                                        BusAddresses.TOKENIZE,
-                                        wish.by(models.clusterView().user(request)))));
+                .holdDuring(bodies.onWorker(request, reader).compose(wish -> models.tokenize(request, model, wish)));
     }
 
     /**
@@ -193,7 +189,7 @@ public final class GenerationService {
                             ? Future.succeededFuture(true)
                             : bus.ask(BusAddresses.JOURNAL, new JobMessage.AskJournal(id, user))
                                     .compose(found -> found.begun() instanceof Frame.JournalBegun begun
-                                            ? goOn(swarm.model(own.file()), id, begun, forms)
+                                            ? goOn(swarm, own.file(), id, begun, forms)
                                                     .map(true)
                                             : Future.succeededFuture(false)));
                 }
@@ -203,8 +199,15 @@ public final class GenerationService {
     }
 
     private Future<?> goOn(
-            ModelCard model, String id, Frame.JournalBegun begun, Function<JsonNode, ResponseOptions> forms) {
+            SwarmPicture swarm,
+            String served,
+            String id,
+            Frame.JournalBegun begun,
+            Function<JsonNode, ResponseOptions> forms) {
         JsonNode form = JsonMapper.shared().readTree(begun.form());
+        String asked = form.path(GenerationExchange.MODEL_FILE).asString(served);
+        ModelCard model =
+                swarm.model(SharedWeights.hosts(swarm.inventory(), asked).contains(served) ? asked : served);
         var wanted = new TranslatedRequest(GenerationRequest.of(begun), forms.apply(form));
         return new GenerationExchange(
                         shared, id, form.path("created").asLong(0), model, wanted, new RequestWarnings(), null, null)

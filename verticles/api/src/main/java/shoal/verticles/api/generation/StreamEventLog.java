@@ -6,6 +6,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.residency.RequestStatus;
+import shoal.verticles.api.http.RequestStatusJson;
 import shoal.verticles.api.routing.DetachedClient;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -46,11 +48,16 @@ final class StreamEventLog {
     }
 
     /** A comment has no number and is not kept; clients' parsers skip it. */
-    void comment(String text) {
+    void keepAlive() {
+        hearers.keySet().forEach(hearer -> hearer.write(framing.comment(": keep-alive\n")));
+    }
+
+    /** Says what the answer waits for. */
+    void awaits(RequestStatus state) {
         if (absent != null) {
-            absent.comment(text);
+            absent.awaits(state);
         }
-        hearers.keySet().forEach(hearer -> hearer.write(framing.comment(text)));
+        hearers.keySet().forEach(hearer -> hearer.write(framing.comment(RequestStatusJson.comment(state))));
     }
 
     /** The last event. */

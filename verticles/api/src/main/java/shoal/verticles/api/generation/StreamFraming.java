@@ -32,8 +32,8 @@ public enum StreamFraming {
      * Clients skip this. It has no empty line: readers of JSON lines fail on one, and OpenAI's Python client takes it for an event
      * without data once it has seen an id.
      */
-    String comment(String text) {
-        return this == JSON_LINES ? " " : ": " + text.replaceAll("\\R", " ") + "\n";
+    String comment(String lines) {
+        return this == JSON_LINES ? " " : lines;
     }
 
     String last() {

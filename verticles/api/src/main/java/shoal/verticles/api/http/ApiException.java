@@ -1,6 +1,7 @@
 package shoal.verticles.api.http;
 
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.verticles.bus.JobMessage;
 
 /** An error with which a request is answered. Types and codes are OpenAI's; an {@link ErrorFormat} writes them for a client. */
@@ -22,6 +23,8 @@ public final class ApiException extends RuntimeException {
     private final String code;
     private final @Nullable String parameter;
     private final transient JobMessage.@Nullable PromptTooLong overflow;
+
+    private transient @Nullable RequestStatus wait;
 
     private ApiException(
             int status,
@@ -95,6 +98,18 @@ public final class ApiException extends RuntimeException {
                         + (truncated ? " The system prompt and the newest turn are never truncated." : "")
                         + LONGER_CONTEXT,
                 overflow);
+    }
+
+    /** The same status and code, for a request that has failed since it waited for this. */
+    public ApiException causedBy(RequestStatus cause) {
+        var explained = new ApiException(status, code, parameter, cause.sentence() + ".", overflow);
+        explained.wait = cause;
+        return explained;
+    }
+
+    /** What the request has waited for in vain, or null. */
+    public @Nullable RequestStatus waitedFor() {
+        return wait;
     }
 
     public int status() {

@@ -1,5 +1,6 @@
 package shoal.verticles.api.http;
 
+import shoal.codec.internal.residency.RequestStatus;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Writes an error as one vendor's clients read it. */
@@ -14,6 +15,9 @@ public interface ErrorFormat {
                 .put("param", failure.parameter())
                 .put("code", failure.code())
                 .put("status", failure.status());
+        if (failure.waitedFor() instanceof RequestStatus wait) {
+            json.withObject("error").set("wait", RequestStatusJson.write(wait));
+        }
         return json;
     };
 

@@ -5,6 +5,7 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
+import shoal.codec.internal.residency.RequestStatus;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -49,11 +50,20 @@ public final class JsonResponses {
 
     /** As {@link #pad} for a client that expects server-sent events, which can be told why it waits. */
     public static void comment(RoutingContext request, String text) {
+        writeComment(request, ": " + text.replaceAll("\\R", " ") + "\n");
+    }
+
+    /** The same for what the request waits for. */
+    public static void comment(RoutingContext request, RequestStatus state) {
+        writeComment(request, RequestStatusJson.comment(state));
+    }
+
+    private static void writeComment(RoutingContext request, String lines) {
         HttpServerResponse response = request.response();
         if (!response.headWritten()) {
             response.setChunked(true).putHeader("Content-Type", EVENTS).putHeader("Cache-Control", "no-cache");
         }
-        response.write(": " + text.replaceAll("\\R", " ") + "\n");
+        response.write(lines);
     }
 
     /** As {@link #pad} for a client that expects JSON lines, and fails on an empty one. */

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.internal.kept.AnswerReplicaInput;
 import shoal.codec.internal.kept.AnswerTranscript;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
@@ -229,9 +230,9 @@ final class BackgroundGeneration {
         }
 
         @Override
-        public void comment(String text) {
-            if (!isOver() && !text.equals("keep-alive")) {
-                answer.awaits(text);
+        public void awaits(RequestStatus state) {
+            if (!isOver()) {
+                answer.awaits(state);
             }
         }
 

@@ -4,11 +4,14 @@ import io.vertx.core.http.HttpServerResponse;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.kept.AnswerReplica;
 import shoal.codec.internal.kept.AnswerTranscript;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.JsonResponses;
+import shoal.verticles.api.http.RequestStatusJson;
 import tools.jackson.databind.node.ObjectNode;
 
 /** One answer at this machine, which writes it or holds a copy, and the clients that listen to it. */
@@ -20,7 +23,7 @@ final class KeptAnswer {
     final String id;
     final String user;
     final AnswerReplica replica;
-    private String awaited = "";
+    private @Nullable RequestStatus awaited;
     private final Map<HttpServerResponse, AnswerTranscript.Mark> listeners = new HashMap<>();
 
     KeptAnswer(String id, String user, AnswerReplica replica) {
@@ -45,24 +48,33 @@ final class KeptAnswer {
         response.drainHandler(_ -> tell());
         listeners.put(response, AnswerTranscript.Mark.START);
         tell();
-        awaits(awaited);
+        beat(response);
+        keepAlive();
     }
 
-    /** @param what empty only keeps the connections alive */
-    void awaits(String what) {
-        awaited = what.replaceAll("\\R", " ");
-        listeners.keySet().stream()
-                .filter(each -> !each.writeQueueFull())
-                .toList()
-                .forEach(each -> each.write(": " + (what.isEmpty() ? "keep-alive" : awaited) + "\n\n"));
+    void awaits(RequestStatus state) {
+        awaited = state;
+        keepAlive();
+    }
+
+    /** Tells a page that its connection lives, which no other request can: another machine may answer under the same name. Returns whether it still listens. */
+    boolean beat(HttpServerResponse response) {
+        if (listeners.containsKey(response) && !response.writeQueueFull()) {
+            response.write(":{}\n\n");
+        }
+        return listeners.containsKey(response);
     }
 
     void keepAlive() {
-        awaits(awaited);
+        String comment = (awaited == null ? ": keep-alive\n" : RequestStatusJson.comment(awaited)) + "\n";
+        listeners.keySet().stream()
+                .filter(each -> !each.writeQueueFull())
+                .toList()
+                .forEach(each -> each.write(comment));
     }
 
     void changed() {
-        awaited = "";
+        awaited = null;
         tell();
     }
 

@@ -41,6 +41,9 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** The routes of kept answers: resumable streams whose id the client chooses. They run until they end or are stopped, and are kept for a day. */
 public final class KeptAnswerRoutes {
+    /** The page gives a stream up after four beats have failed to come. */
+    private static final long BEAT_MILLIS = 1000;
+
     static final String PATH = "/v1/shoal/streams/";
 
     /** Among those who are no person, to know an id is the right to read it. */
@@ -157,7 +160,16 @@ public final class KeptAnswerRoutes {
                             new AnswerReplicaInput.Begin());
                 })
                 .onFailure(request::fail)
-                .onSuccess(answer -> answer.listen(request.response()));
+                .onSuccess(answer -> listen(answer, request));
+    }
+
+    private void listen(KeptAnswer answer, RoutingContext request) {
+        answer.listen(request.response());
+        vertx.setPeriodic(BEAT_MILLIS, timer -> {
+            if (!answer.beat(request.response())) {
+                vertx.cancelTimer(timer);
+            }
+        });
     }
 
     private static AnswerTranscript.Question question(ObjectNode body) {
@@ -201,7 +213,7 @@ public final class KeptAnswerRoutes {
             return models.proxy().handOn(request, best.get());
         }
         if (own != null) {
-            own.listen(request.response());
+            listen(own, request);
             return Future.succeededFuture();
         }
         List<String> keepers = others.keySet().stream()

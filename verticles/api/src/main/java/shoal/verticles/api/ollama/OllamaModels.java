@@ -4,9 +4,8 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.Map;
+import java.util.HashMap;
 import java.util.StringJoiner;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.ModelFacts;
@@ -36,16 +35,18 @@ record OllamaModels(ClusterStateView clusterView) {
     }
 
     ObjectNode running(SwarmPicture swarm) {
-        Map<String, String> expiries = swarm.loads().stream()
-                .filter(state -> state.phase() != ModelState.Phase.WAITING && state.phase() != ModelState.Phase.LOADING)
-                .collect(Collectors.toMap(
-                        ModelState::file,
-                        state -> state.expiresIn() instanceof Duration left
-                                ? Instant.now()
-                                        .plus(left)
-                                        .truncatedTo(ChronoUnit.SECONDS)
-                                        .toString()
-                                : NEVER));
+        var expiries = new HashMap<String, String>();
+        for (ModelState load : swarm.loads()) {
+            if (load.phase() == ModelState.Phase.LOADED || load.phase() == ModelState.Phase.LEAVING) {
+                String expiry = load.expiresIn() instanceof Duration left
+                        ? Instant.now()
+                                .plus(left)
+                                .truncatedTo(ChronoUnit.SECONDS)
+                                .toString()
+                        : NEVER;
+                clusterView.namesOf(swarm, load).forEach(model -> expiries.put(model.servedFile(), expiry));
+            }
+        }
         return listing(swarm.models().stream()
                 .filter(card ->
                         swarm.hasSteward() && clusterView.stored(card.file()).isPresent()
@@ -55,7 +56,7 @@ record OllamaModels(ClusterStateView clusterView) {
                         .put("expires_at", expiries.getOrDefault(card.file(), NEVER))
                         .put(
                                 "size_vram",
-                                swarm.cardsOf(card.file())
+                                swarm.cardsOf(swarm.loadedAs(card.file()))
                                         .mapToLong(CoordinatorCard::gpuBytes)
                                         .max()
                                         .orElse(0))

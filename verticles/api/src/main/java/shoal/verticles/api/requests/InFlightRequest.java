@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.JobMessage;
 
@@ -15,7 +16,11 @@ import shoal.verticles.bus.JobMessage;
 public final class InFlightRequest {
     final String id;
     final String user;
-    final String file;
+    final String askedFile;
+
+    /** Of the model whose coordinator answers. */
+    String servedFile;
+
     final long begunNanos = System.nanoTime();
 
     /** The machine that has handed it on; null for a client of this one. */
@@ -45,12 +50,18 @@ public final class InFlightRequest {
     private @Nullable ApiException cancellation;
     private Future<?> recorded = Future.succeededFuture();
 
-    InFlightRequest(String id, String user, String file, @Nullable NodeId origin, Runnable unlist) {
+    InFlightRequest(
+            String id, String user, String askedFile, String servedFile, @Nullable NodeId origin, Runnable unlist) {
         this.id = id;
         this.user = user;
-        this.file = file;
+        this.askedFile = askedFile;
+        this.servedFile = servedFile;
         this.origin = origin;
         this.unlist = unlist;
+    }
+
+    public void servedAs(String file) {
+        servedFile = file;
     }
 
     /** Keeps it open until {@link #answered}. @param fail is called if it is cancelled while it has no job */
@@ -138,11 +149,11 @@ public final class InFlightRequest {
     }
 
     /** What is being computed for a generation; null while it waits. */
-    @Nullable String work() {
+    @Nullable RequestStatus work() {
         if (prefill != null) {
-            return "reading a prompt" + (prefill.percent() < 0 ? "" : ", " + prefill.percent() + " %");
+            return prefill.state();
         }
-        return tokens == 0 ? null : "writing, " + counted(tokens, "token");
+        return tokens == 0 ? null : RequestStatus.counting(RequestStatus.Kind.WRITING, tokens, "");
     }
 
     static String counted(int count, String noun) {

@@ -35,9 +35,9 @@ public final class InFlightRequests {
     private RequestIntakeMode intake = RequestIntakeMode.OPEN;
 
     /** The caller must give it a response or a job, whose end closes it. @param origin null for a client of this machine */
-    public InFlightRequest open(String user, String file, @Nullable NodeId origin) {
+    public InFlightRequest open(String user, String askedFile, String servedFile, @Nullable NodeId origin) {
         String id = unusedId();
-        var request = new InFlightRequest(id, user, file, origin, () -> open.remove(id));
+        var request = new InFlightRequest(id, user, askedFile, servedFile, origin, () -> open.remove(id));
         open.put(id, request);
         return request;
     }
@@ -50,7 +50,7 @@ public final class InFlightRequests {
                 ? List.of()
                 : open.values().stream()
                         .filter(each ->
-                                !(each.isResumable && next.withSuccessor().contains(each.file)))
+                                !(each.isResumable && next.withSuccessor().contains(each.servedFile)))
                         .toList();
         return cancel(vertx, ending, ApiException.notReady(ENDING), _ -> {}).map(count);
     }

@@ -5,11 +5,14 @@ import io.vertx.core.Vertx;
 import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.LocalSwarmRecords;
@@ -18,7 +21,12 @@ import shoal.verticles.order.Reply;
 import shoal.verticles.order.RequestList;
 
 /** Lists and cancels the requests of this machine. One event loop. */
-record RequestAdminHandler(Vertx vertx, CommandBus bus, LocalSwarmRecords book, InFlightRequests open) {
+record RequestAdminHandler(
+        Vertx vertx,
+        CommandBus bus,
+        LocalSwarmRecords book,
+        InFlightRequests open,
+        Supplier<Map<String, RequestStatus>> waits) {
     private static final Logger LOG = LoggerFactory.getLogger(RequestAdminHandler.class);
 
     /** A machine with a kept answer's copy may be off. It hears of the end when it returns. */
@@ -68,6 +76,7 @@ record RequestAdminHandler(Vertx vertx, CommandBus bus, LocalSwarmRecords book, 
 
     private Future<RequestListBuilder> rows() {
         return bus.clusterState(false)
-                .map(swarm -> new RequestListBuilder(swarm, book.people().all()));
+                .map(swarm ->
+                        new RequestListBuilder(swarm, waits.get(), book.people().all()));
     }
 }

@@ -6,10 +6,13 @@ import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.member.Member;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Right;
@@ -48,11 +51,12 @@ public final class RequestAdminRoutes {
             CommandBus bus,
             JsonBodyParser bodies,
             @Nullable LocalSwarmRecords book,
-            InFlightRequests open) {
+            InFlightRequests open,
+            Supplier<Map<String, RequestStatus>> waits) {
         this.peers = peers;
         this.bus = bus;
         this.bodies = bodies;
-        here = book == null ? null : new RequestAdminHandler(peers.vertx(), bus, book, open);
+        here = book == null ? null : new RequestAdminHandler(peers.vertx(), bus, book, open, waits);
     }
 
     public void mount(Router router) {

@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.member.MachineNames;
 import shoal.codec.people.People;
 import shoal.codec.people.Person;
@@ -27,13 +27,15 @@ final class RequestListBuilder {
 
     private final NodeId self;
     private final People people;
+    private final Map<String, RequestStatus> waits;
     private final MachineNames machines;
     private final Map<String, String> modelNames = new HashMap<>();
     private final Map<String, ModelState> loads = new HashMap<>();
     private final Set<List<String>> embedders = new HashSet<>();
     private final long nowNanos = System.nanoTime();
 
-    RequestListBuilder(SwarmPicture swarm, People people) {
+    RequestListBuilder(SwarmPicture swarm, Map<String, RequestStatus> waits, People people) {
+        this.waits = waits;
         this.people = people;
         self = swarm.self();
         machines = MachineNames.of(swarm.inventory().members());
@@ -42,20 +44,20 @@ final class RequestListBuilder {
     }
 
     RequestList.Row describe(InFlightRequest request) {
-        String work = work(request);
+        RequestStatus state = state(request);
         return new RequestList.Row(
                 request.id,
                 who(request),
                 model(request),
                 askedAt(request),
                 Duration.ofNanos(nowNanos - request.begunNanos).toSeconds(),
-                work != null,
-                work != null ? work : awaited(request),
-                work == null || request.prefill == null ? "" : Bounds.abridge(request.prefill.text(), MAX_TEXT),
+                state.isRunning(),
+                Bounds.abridge(state.label(), MAX_TEXT),
+                state.kind() == RequestStatus.Kind.READING_PROMPT ? Bounds.abridge(state.detail(), MAX_TEXT) : "",
                 request.tokens,
-                work == null
-                        ? List.of()
-                        : computing(request).stream().limit(MAX_MACHINES).toList());
+                state.isRunning()
+                        ? computing(request).stream().limit(MAX_MACHINES).toList()
+                        : List.of());
     }
 
     String who(InFlightRequest request) {
@@ -69,42 +71,49 @@ final class RequestListBuilder {
     }
 
     String model(InFlightRequest request) {
-        return modelNames.getOrDefault(request.file, request.file);
+        return modelNames.getOrDefault(request.askedFile, request.askedFile);
     }
 
     private String askedAt(InFlightRequest request) {
         return machines.of(Objects.requireNonNullElse(request.origin, self));
     }
 
-    private @Nullable String work(InFlightRequest request) {
-        if (request.lacksMachines || request.coordinator == null) {
-            return null;
+    private RequestStatus state(InFlightRequest request) {
+        RequestStatus wait = waits.get(request.servedFile);
+        if (request.coordinator == null) {
+            boolean isLoaded =
+                    loads.get(request.servedFile) instanceof ModelState load && load.phase() == ModelState.Phase.LOADED;
+            return isLoaded
+                    ? RequestStatus.QUEUED
+                    : Objects.requireNonNullElse(wait, RequestStatus.of(RequestStatus.Kind.LOADING, "", List.of(), ""));
+        }
+        if (wait != null && (wait.needsMachine() || wait.kind() == RequestStatus.Kind.MEMORY)) {
+            return wait;
+        }
+        // The running answers of a model that is leaving go on.
+        if (request.lacksMachines || wait != null && wait.kind() != RequestStatus.Kind.LEAVING && !isServed(request)) {
+            return RequestStatus.of(RequestStatus.Kind.RECOVERING, "", List.of(), "");
         }
         if (request.isHandedOn) {
-            return "sent to " + machines.of(request.coordinator);
+            return RequestStatus.of(RequestStatus.Kind.SENT_ON, "", List.of(machines.of(request.coordinator)), "");
         }
         // A coordinator tells nothing of an embedding before its end, but it takes one user's in order.
-        return request.textsToEmbed > 0 && embedders.add(List.of(request.user, request.file))
-                ? "embedding " + InFlightRequest.counted(request.textsToEmbed, "text")
-                : request.work();
+        return request.textsToEmbed > 0 && embedders.add(List.of(request.user, request.servedFile))
+                ? RequestStatus.counting(RequestStatus.Kind.EMBEDDING, request.textsToEmbed, "")
+                : Objects.requireNonNullElse(request.work(), RequestStatus.QUEUED);
     }
 
-    private String awaited(InFlightRequest request) {
-        if (request.lacksMachines) {
-            return "waiting for a machine";
-        }
-        return request.coordinator != null
-                        || loads.get(request.file) instanceof ModelState load && load.phase() == ModelState.Phase.LOADED
-                ? "queued"
-                : "waiting for the model";
+    private boolean isServed(InFlightRequest request) {
+        return loads.get(request.servedFile) instanceof ModelState load
+                && !load.nodes().isEmpty();
     }
 
     /** Spares may help to prefill a prompt, and a request moves between the model's pipelines. */
     private List<String> computing(InFlightRequest request) {
         if (request.prefill != null && !request.prefill.machines().isEmpty()) {
-            return request.prefill.machines();
+            return request.prefill.machines().stream().map(machines::spell).toList();
         }
-        return loads.get(request.file) instanceof ModelState load
+        return loads.get(request.servedFile) instanceof ModelState load
                 ? load.nodes().stream().map(machines::of).toList()
                 : List.of();
     }

@@ -4,7 +4,9 @@ import io.vertx.core.CompositeFuture;
 import io.vertx.core.Future;
 import io.vertx.ext.web.RoutingContext;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -14,12 +16,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
+import shoal.codec.internal.residency.RequestStatus;
+import shoal.codec.internal.residency.SharedWeights;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.people.Person;
 import shoal.codec.residency.Inventory;
 import shoal.codec.residency.ModelCard;
+import shoal.codec.residency.ModelState;
 import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Availability;
@@ -28,9 +34,11 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.driver.SingleFlight;
 import shoal.verticles.hub.ModelCatalogue;
+import shoal.verticles.peer.PeerNetwork;
 
 /** The cluster state, as the HTTP routes read it. One event loop. */
 public final class ClusterStateView {
@@ -43,6 +51,8 @@ public final class ClusterStateView {
     private final CoordinatorProxyServer door;
     private final boolean hasRoster;
     private Inventory inventory = Inventory.NONE;
+    private boolean sharesWeights = true;
+    private Map<String, RequestStatus> waits = Map.of();
     private final SingleFlight<SwarmPicture> unconfirmed;
 
     /** @param hasRoster false for a role, which knows other coordinators only by polling them */
@@ -51,6 +61,73 @@ public final class ClusterStateView {
         this.door = door;
         this.hasRoster = hasRoster;
         unconfirmed = new SingleFlight<>(() -> bus.clusterState(false));
+        bus.listen(BusAddresses.MODEL_WAITS, now -> waits = now);
+    }
+
+    /** An older coordinator would answer every name with its own system prompt, so while one is there, each name is loaded by itself. */
+    public void watchCoordinators(PeerNetwork peers, String cluster) {
+        Runnable look = () -> peers.connected()
+                .onSuccess(all -> sharesWeights = all.stream()
+                        .noneMatch(peer -> peer.isCoordinatorOf(cluster) && !peer.has(ProtocolExtension.VARIANTS)));
+        peers.onPeer(_ -> look.run());
+        peers.onPeerLost(_ -> look.run());
+        look.run();
+    }
+
+    /** As {@link SharedWeights#servedAs}. The machine that has handed a request on may have chosen the model's own file. */
+    String servedAs(SwarmPicture swarm, String file, boolean isForwarded) {
+        if (isForwarded) {
+            return swarm.cardsOf(file).findAny().isPresent() ? file : swarm.loadedAs(file);
+        }
+        return sharesWeights ? SharedWeights.servedAs(swarm, file) : file;
+    }
+
+    /** As {@link Residency#waits}. */
+    public Map<String, RequestStatus> waits() {
+        return waits;
+    }
+
+    /** Why the model of this file does not answer, for one who has asked it by that name; null if it answers. */
+    public @Nullable RequestStatus waitOf(String servedFile, String name) {
+        return waits.get(servedFile) instanceof RequestStatus wait ? wait.about(name, this::spell) : null;
+    }
+
+    /** A coordinator names the symptom where a machine is missing: a timeout, or too little memory. This gives the cause in its place. */
+    public ApiException explain(ApiException failure, ModelCard model) {
+        if (failure.status() == 502 || failure.status() == 503) {
+            for (String host : hosts(model.file())) {
+                if (waitOf(host, model.name()) instanceof RequestStatus wait && wait.needsMachine()) {
+                    return failure.causedBy(wait);
+                }
+            }
+        }
+        return failure;
+    }
+
+    /** As {@link SharedWeights#hosts}, by the cluster state that was read last. */
+    List<String> hosts(String file) {
+        return SharedWeights.hosts(inventory, file);
+    }
+
+    /** The listed models that a load answers for. */
+    public List<SwarmModel> namesOf(SwarmPicture swarm, ModelState load) {
+        return swarm.inventory().models().stream()
+                .filter(model -> model.servedFile().equals(load.file())
+                        || sharesWeights
+                                && swarm.loadedAs(model.servedFile()).equals(load.file())
+                                && swarm.loads().stream()
+                                        .noneMatch(own -> own.file().equals(model.servedFile())))
+                .sorted(Comparator.comparing(model -> !model.servedFile().equals(load.file())))
+                .toList();
+    }
+
+    /** What a job for this model must bring to the coordinator of that file; null if that is its own. */
+    JobMessage.@Nullable Variant variant(ModelCard model, String servedFile) {
+        return model.file().equals(servedFile)
+                ? null
+                : new JobMessage.Variant(
+                        presetOf(model),
+                        stored(model.file()).map(SwarmModel::projector).orElse(null));
     }
 
     public Future<SwarmPicture> whole(boolean confirmed) {

@@ -16,6 +16,7 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.wire.ProtocolExtension;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
@@ -139,7 +140,10 @@ public final class CoordinatorProxyClient {
     /** As {@link LocalJobSubmitter#start}, at another coordinator. */
     JobAttempt start(NodeId coordinator, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
         Future<FrameStream> stream = peers.connect(coordinator).compose(peer -> {
-            if (peer.has(Feature.TAKEOVER)) {
+            if (peer.has(Feature.TAKEOVER)
+                    && (peer.has(ProtocolExtension.VARIANTS)
+                            || !(job instanceof JobMessage.StartGeneration text)
+                            || text.variant() == null)) {
                 return peer.open(StreamKind.DOOR);
             }
             heard.accept(

@@ -269,7 +269,8 @@ public final class CoordinatorProxyServer {
                 return;
             }
             if (!wish.isListed()) {
-                listed = requests.open(job.user(), file, stream.peer().id()).add(job, this::withdraw);
+                listed = requests.open(job.user(), file, file, stream.peer().id())
+                        .add(job, this::withdraw);
                 listed.sentTo(endpoint.nodeId());
             }
             attempt = own.start(own.of(file), job, footprint, this::tell);

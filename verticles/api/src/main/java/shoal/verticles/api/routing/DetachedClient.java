@@ -5,14 +5,17 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.parsetools.RecordParser;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.people.Person;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.RequestFootprint;
+import shoal.verticles.api.http.RequestStatusJson;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.JsonNode;
@@ -21,6 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** A client who may be gone: this machine asks for the streamed answer in that client's place. It gets the stream's events as objects. */
 public abstract non-sealed class DetachedClient extends WaitingClient {
+    private @Nullable RequestStatus lastRead;
     private final String route;
     private final RequestFootprint footprint;
     private final Promise<Optional<Throwable>> ended = Promise.promise();
@@ -50,7 +54,7 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     public abstract void event(JsonNode event);
 
     /** Says what the answer waits for. */
-    public abstract void comment(String text);
+    public abstract void awaits(RequestStatus state);
 
     /** No more events will come. This and {@link #fail} must {@link #close} the request. */
     public abstract void end();
@@ -81,8 +85,8 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     }
 
     @Override
-    final void keepWaiting(ObjectNode body, String why, boolean isLoading) {
-        comment(why);
+    final void keepWaiting(ObjectNode body, RequestStatus why) {
+        awaits(why);
     }
 
     @Override
@@ -132,8 +136,15 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     }
 
     private void read(String line) {
-        if (line.startsWith(": ")) {
-            comment(line.substring(2));
+        RequestStatus before = lastRead;
+        lastRead = RequestStatusJson.read(line);
+        if (lastRead != null) {
+            awaits(lastRead);
+        } else if (line.startsWith(": ")) {
+            // An older machine sends the sentence alone.
+            if (before == null && !line.equals(": keep-alive")) {
+                awaits(RequestStatus.of(RequestStatus.Kind.RECOVERING, "", List.of(), line.substring(2)));
+            }
         } else if (line.startsWith("data: {") || line.startsWith("{")) {
             event(JsonMapper.shared().readTree(line.substring(line.indexOf('{'))));
         }

@@ -1,10 +1,12 @@
 package shoal.verticles.api.routing;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.serving.AnswerOwner;
 import shoal.codec.serving.AnswerOwner.Effect;
@@ -36,7 +38,7 @@ public final class JobFailoverDriver {
     private final @Nullable RequestFootprint footprint;
     private final InFlightRequest.Job listed;
     private final Consumer<JobMessage> client;
-    private final Consumer<String> awaited;
+    private final Consumer<RequestStatus> awaited;
     private final ResponseTiming clock = new ResponseTiming(System.nanoTime());
     private final AnswerOwner<JobMessage> owner;
 
@@ -65,7 +67,7 @@ public final class JobFailoverDriver {
             @Nullable RequestFootprint footprint,
             InFlightRequest request,
             Consumer<JobMessage> client,
-            Consumer<String> awaited) {
+            Consumer<RequestStatus> awaited) {
         this.awaited = awaited;
         this.proxy = proxy;
         this.own = own;
@@ -197,7 +199,7 @@ public final class JobFailoverDriver {
         boolean works = reply.duty().takesRequests() || reply.duty() == Duty.TAKING_OVER;
         if (works && !reply.reason().isEmpty() && System.nanoTime() - spokeNanos >= WORD_NANOS) {
             spokeNanos = System.nanoTime();
-            awaited.accept(reply.reason());
+            awaited.accept(RequestStatus.of(RequestStatus.Kind.RECOVERING, "", List.of(), reply.reason()));
         }
         return new Input.Replied<>(coordinator, reply.duty(), reply.reason());
     }
@@ -246,7 +248,7 @@ public final class JobFailoverDriver {
             when prefill.text().isEmpty() -> {}
             case JobMessage.GenerationEvent.Prefilling prefill -> {
                 spokeNanos = System.nanoTime();
-                awaited.accept(prefill.text());
+                awaited.accept(prefill.state());
             }
             case JobMessage.GenerationEvent.Token piece ->
                 driver.feed(new Input.Token<>(number, tokens++, piece.token(), piece.provenance(), piece));

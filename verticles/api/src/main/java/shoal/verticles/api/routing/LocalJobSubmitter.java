@@ -58,8 +58,7 @@ public final class LocalJobSubmitter {
         return List.copyOf(known.keySet());
     }
 
-    /** The coordinator of a model that a {@link ModelRouter.Route} was given. */
-    public CommandBus require(ModelCard model) {
+    CommandBus require(ModelCard model) {
         if (of(model.file()) instanceof CommandBus coordinator) {
             return coordinator;
         }

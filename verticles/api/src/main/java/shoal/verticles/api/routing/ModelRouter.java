@@ -9,8 +9,10 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.Routing;
@@ -143,7 +145,7 @@ public final class ModelRouter {
             ModelCard model,
             JobMessage.Job job,
             Consumer<JobMessage> client,
-            Consumer<String> awaited) {
+            Consumer<RequestStatus> awaited) {
         TokenQuotaMeter.Tab tab = meter.open(
                 TokenQuotaMeter.isFree(request)
                         ? ""
@@ -153,23 +155,57 @@ public final class ModelRouter {
                                         ? text.client().user()
                                         : "");
         DetachedClient absent = request instanceof DetachedClient it ? it : null;
+        ModelCard served = served(request, model);
+        JobMessage.Job sent = job instanceof JobMessage.StartGeneration text
+                ? text.of(clusterView.variant(model, served.file()))
+                : job;
         var answer = new JobFailoverDriver(
                 proxy,
                 own,
-                model,
-                absent == null ? job : job.as(job.id(), absent.resumed()),
+                served,
+                absent == null ? sent : sent.as(job.id(), absent.resumed()),
                 tab,
                 request == null ? null : request.footprint(),
                 request != null && request.listed instanceof InFlightRequest open
                         ? open
-                        : requests.open(job.user(), model.file(), null),
+                        : requests.open(job.user(), model.file(), served.file(), null),
                 absent == null ? client : ((Consumer<JobMessage>) absent::hear).andThen(client),
-                why -> awaited.accept(clusterView.spell(why)));
+                state -> awaited.accept(
+                        clusterView.waitOf(served.file(), model.name()) instanceof RequestStatus wait
+                                        && wait.needsMachine()
+                                ? wait
+                                : state.about(model.name(), clusterView::spell)));
         answer.begin(request == null || request.coordinator == null ? proxy.own() : request.coordinator);
         if (request != null) {
             request.refusal.onSuccess(answer::refuse);
         }
         return answer;
+    }
+
+    /** The coordinator for a request that came by {@link #to}. */
+    public CommandBus coordinator(RoutingContext request, ModelCard model) {
+        return own.require(served(clusterView.requester(request), model));
+    }
+
+    /** Tokenizes as the model would, for a request that came by {@link #to}. */
+    public Future<JobMessage.Tokenized> tokenize(RoutingContext request, ModelCard model, JobMessage.Tokenize wish) {
+        ModelCard served = served(clusterView.requester(request), model);
+        return own.require(served)
+                .ask(
+                        BusAddresses.TOKENIZE,
+                        wish.by(clusterView.user(request), clusterView.variant(model, served.file())));
+    }
+
+    /** A job without a request runs at whichever coordinator of its weights this process has. */
+    private ModelCard served(@Nullable WaitingClient request, ModelCard model) {
+        if (request != null && request.served != null) {
+            return request.served;
+        }
+        String file = clusterView.hosts(model.file()).stream()
+                .filter(host -> own.of(host) != null)
+                .findFirst()
+                .orElse(model.file());
+        return new ModelCard(file, model.ready(), model.accepting(), model.facts(), model.preset());
     }
 
     /** As {@link #owning}, without an HTTP request. @param route starts the jobs, unless the whole request is handed on */
@@ -206,22 +242,47 @@ public final class ModelRouter {
         }
         return clusterView
                 .find(request.isForwarded(), body.path("model").asString(""), meansDefault)
-                .map(model -> {
+                .compose(model -> {
                     reserve.accept(model);
-                    return model;
+                    return chooseServed(request, model).map(model);
                 })
                 .compose(model -> Future.future(done -> {
                     if (isJob && !request.isOver()) {
                         list(request, model, done::tryFail);
                     }
-                    turn(request, body, model, isJob)
-                            .compose(_ -> new Dispatch(request, body, route).admit(model, isJob))
-                            .onComplete(done::tryComplete, done::tryFail);
+                    Future<Void> turn = turn(request, body, model, isJob);
+                    // Another name of the weights may have been loaded meanwhile.
+                    (turn.isComplete() ? turn : turn.compose(_ -> chooseServed(request, model)))
+                            .compose(
+                                    _ -> new Dispatch(request, body, model, route).admit(served(request, model), isJob))
+                            .onComplete(
+                                    done::tryComplete,
+                                    failure -> done.tryFail(
+                                            failure instanceof ApiException known
+                                                    ? clusterView.explain(known, model)
+                                                    : failure));
                 }));
     }
 
+    private Future<Void> chooseServed(WaitingClient request, ModelCard model) {
+        if (clusterView.hosts(model.file()).size() == 1) {
+            request.served = model;
+            return Future.succeededFuture();
+        }
+        return clusterView
+                .of(request.isForwarded(), false)
+                .onSuccess(swarm -> {
+                    request.served = swarm.model(clusterView.servedAs(swarm, model.file(), request.isForwarded()));
+                    if (request.listed != null) {
+                        request.listed.servedAs(request.served.file());
+                    }
+                })
+                .mapEmpty();
+    }
+
     private void list(WaitingClient request, ModelCard model, Consumer<ApiException> fail) {
-        InFlightRequest open = requests.open(request.user(), model.file(), request.forwarder());
+        InFlightRequest open = requests.open(
+                request.user(), model.file(), served(request, model).file(), request.forwarder());
         request.listed = open;
         open.answers(fail);
         request.onEnd(_ -> open.answered());
@@ -241,21 +302,30 @@ public final class ModelRouter {
         return demand.keepWaiting(
                 request,
                 body,
-                model,
+                waitOf(request, model),
                 queues.turn(
-                        request, isJob ? RequestQueues.Work.JOBS : RequestQueues.Work.QUESTIONS, model.file(), jobs));
+                        request,
+                        isJob ? RequestQueues.Work.JOBS : RequestQueues.Work.QUESTIONS,
+                        served(request, model).file(),
+                        jobs));
     }
 
-    /** One request on its way to a coordinator. */
+    private Supplier<@Nullable RequestStatus> waitOf(WaitingClient request, ModelCard asked) {
+        return () -> clusterView.waitOf(served(request, asked).file(), asked.name());
+    }
+
+    /** One request on its way to the coordinator of the model that serves it. */
     private final class Dispatch {
         private final WaitingClient request;
         private final ObjectNode body;
+        private final ModelCard asked;
         private final Function<ModelCard, Future<?>> route;
         private long sinceNanos;
         private @Nullable Throwable lost;
         private int admissions;
 
-        Dispatch(WaitingClient request, ObjectNode body, Function<ModelCard, Future<?>> route) {
+        Dispatch(WaitingClient request, ObjectNode body, ModelCard asked, Function<ModelCard, Future<?>> route) {
+            this.asked = asked;
             this.request = request;
             this.body = body;
             this.route = route;
@@ -273,15 +343,22 @@ public final class ModelRouter {
                 return begin(new Routing.Wish(model.file(), isJob, null, Set.of()));
             }
             boolean isFirst = ++admissions == 1;
-            return demand.acquire(request, body, model, listed.kept(), clusterView::spell)
+            return demand.acquire(request, body, model, listed.kept(), waitOf(request, asked))
                     .compose(
                             _ -> begin(new Routing.Wish(model.file(), isJob, null, Set.of()))
                                     .recover(failure ->
                                             isFirst ? demand.blameFiles(model, failure) : Future.failedFuture(failure)),
-                            // The machine with the files may only sleep.
-                            refusal -> clusterView
-                                    .of(request.isForwarded(), false)
-                                    .compose(swarm -> isFirst ? wake(swarm, model) : Future.succeededFuture(false))
+                            refusal -> isFirst ? retry(model, isJob, refusal) : Future.failedFuture(refusal));
+        }
+
+        /** The name under which the weights were to be loaded may have been removed, and the machine with the files may only sleep. */
+        private Future<Boolean> retry(ModelCard model, boolean isJob, Throwable refusal) {
+            return clusterView
+                    .of(request.isForwarded(), false)
+                    .compose(swarm -> swarm.inventory().model(model.file()).isEmpty()
+                                    && swarm.inventory().model(asked.file()).isPresent()
+                            ? chooseServed(request, asked).compose(_ -> admit(served(request, asked), isJob))
+                            : wake(swarm, model)
                                     .otherwise(false)
                                     .compose(woke -> woke ? admit(model, isJob) : Future.failedFuture(refusal)));
         }
@@ -328,15 +405,20 @@ public final class ModelRouter {
             Duration waited =
                     request.isForwarded() ? Routing.TAKE_OVER : Duration.ofNanos(System.nanoTime() - sinceNanos);
             ModelCard model = swarm.model(wish.file());
+            request.served = model;
+            // A name that was removed meanwhile keeps the system prompt that it was asked with.
+            ModelCard named = asked.file().equals(model.file())
+                    ? model
+                    : swarm.inventory().model(asked.file()).isPresent() ? swarm.model(asked.file()) : asked;
             return switch (Routing.route(swarm, wish, waited)) {
-                case Routing.Route.Here() -> route.apply(model).map(true);
+                case Routing.Route.Here() -> route.apply(named).map(true);
                 case Routing.Route.There(NodeId there, boolean asJob)
                 when asJob -> {
                     request.coordinator = there;
-                    yield route.apply(model).map(true);
+                    yield route.apply(named).map(true);
                 }
                 case Routing.Route.There(NodeId there, boolean _) ->
-                    addressed(model)
+                    addressed(named)
                             .compose(sent -> proxy.handOnWhole(request, sent, there, model.file())
                                     .recover(failure -> {
                                         lost = failure; // Until the first byte of the answer, a standby can get the

@@ -5,12 +5,14 @@ import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
-import java.util.function.UnaryOperator;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.Affinity;
 import shoal.codec.residency.Demand;
@@ -37,21 +39,18 @@ public final class OnDemandModelLoader {
     private boolean isSet;
     private final Map<Long, Waiter> waiting = new HashMap<>();
 
-    /** Why each model's requests wait for their admission, while they do. The queue behind them is told the same. */
-    private final Map<String, String> reasons = new HashMap<>();
-
     private long requests;
 
     private static final class Waiter {
         final Promise<Void> admitted = Promise.promise();
         final Promise<String> refusal = Promise.promise();
-        final UnaryOperator<String> spell;
-        final String file;
+        final Supplier<@Nullable RequestStatus> wait;
+
+        /** The last reason that it was told. */
         String why = "";
 
-        Waiter(String file, UnaryOperator<String> spell) {
-            this.file = file;
-            this.spell = spell;
+        Waiter(Supplier<@Nullable RequestStatus> wait) {
+            this.wait = wait;
         }
     }
 
@@ -80,10 +79,14 @@ public final class OnDemandModelLoader {
 
     /** Completes when the model is ready; never, if the client leaves before. It ends an earlier admission of the request. */
     Future<Void> acquire(
-            WaitingClient request, ObjectNode body, ModelCard model, boolean isKept, UnaryOperator<String> spell) {
+            WaitingClient request,
+            ObjectNode body,
+            ModelCard model,
+            boolean isKept,
+            Supplier<@Nullable RequestStatus> wait) {
         var wish = new ResidencyInput.Acquire(
                 ++requests, model.file(), keepMillis(request, body, isKept), Affinity.Conversation.NONE);
-        var waiter = new Waiter(model.file(), spell);
+        var waiter = new Waiter(wait);
         if (request.admission instanceof Long earlier) {
             bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(earlier));
         }
@@ -91,7 +94,14 @@ public final class OnDemandModelLoader {
         if (request.isOver()) {
             return waiter.admitted.future();
         }
-        var silence = new KeepAliveTimer(vertx, interval, () -> keepAlive(request, body, waiter.why));
+        var silence = new KeepAliveTimer(
+                vertx,
+                interval,
+                () -> request.keepWaiting(
+                        body,
+                        Objects.requireNonNullElse(
+                                wait.get(),
+                                RequestStatus.of(RequestStatus.Kind.LOADING, model.name(), List.of(), ""))));
         waiting.put(wish.request(), waiter);
         request.refusal = waiter.refusal.future();
         request.onEnd(_ -> {
@@ -133,21 +143,17 @@ public final class OnDemandModelLoader {
     }
 
     /** Keeps a client from giving up until its turn in the model's queue. */
-    Future<Void> keepWaiting(WaitingClient request, ObjectNode body, ModelCard model, Future<Void> turn) {
+    Future<Void> keepWaiting(
+            WaitingClient request, ObjectNode body, Supplier<@Nullable RequestStatus> wait, Future<Void> turn) {
         if (turn.isComplete() || request.isOver()) {
             return turn;
         }
-        var silence = new KeepAliveTimer(vertx, interval, () -> keepAlive(request, body, reasons.get(model.file())));
+        var silence = new KeepAliveTimer(
+                vertx,
+                interval,
+                () -> request.keepWaiting(body, Objects.requireNonNullElse(wait.get(), RequestStatus.QUEUED)));
         request.onEnd(_ -> silence.stop());
         return turn.andThen(_ -> silence.stop());
-    }
-
-    /** @param whyUnloaded null if the model serves, and only other requests are in the way */
-    private static void keepAlive(WaitingClient request, ObjectNode body, @Nullable String whyUnloaded) {
-        request.keepWaiting(
-                body,
-                Objects.requireNonNullElse(whyUnloaded, "earlier requests are being answered"),
-                whyUnloaded != null);
     }
 
     static void tellWhy(WaitingClient request, String why) {
@@ -159,11 +165,10 @@ public final class OnDemandModelLoader {
     private void heard(ResidencyEffect news) {
         if (news instanceof ResidencyEffect.Wait(long request, String why)
                 && waiting.get(request) instanceof Waiter waiter) {
-            waiter.why = waiter.spell.apply(why);
-            reasons.put(waiter.file, waiter.why);
+            waiter.why = waiter.wait.get() instanceof RequestStatus wait ? wait.sentence() : why;
         } else if (news instanceof ResidencyEffect.Admit(long request, NodeId _)
                 && waiting.get(request) instanceof Waiter waiter) {
-            reasons.remove(waiter.file);
+
             waiter.admitted.tryComplete();
         } else if (news instanceof ResidencyEffect.Refuse(long request, String why)
                 && waiting.remove(request) instanceof Waiter waiter) {
@@ -174,8 +179,12 @@ public final class OnDemandModelLoader {
 
     /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
     public Future<?> unload(ModelCard model) {
-        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Unload(model.file()));
-        return awaitUnloaded(model.file(), MOST_POLLS);
+        return bus.clusterState(false)
+                .map(swarm -> swarm.loadedAs(model.file()))
+                .compose(file -> {
+                    bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Unload(file));
+                    return awaitUnloaded(file, MOST_POLLS);
+                });
     }
 
     private Future<?> awaitUnloaded(String file, int polls) {

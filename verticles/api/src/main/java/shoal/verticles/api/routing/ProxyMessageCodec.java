@@ -18,11 +18,13 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
+import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.StreamKind;
@@ -78,16 +80,25 @@ final class ProxyMessageCodec {
     }
 
     /**
-     * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an embedding; and by {@link
-     * Addressed#isListed}.
+     * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an embedding; by {@link
+     * Addressed#isListed}; and by its {@link JobMessage.Variant}, if it has one.
      */
     static Frame write(JobMessage.Job job, String model) {
         var writer = new ProxyMessageCodec();
         writer.put((JobMessage) job);
         writer.out.putText(model);
-        return new Frame.DoorMessage((job instanceof JobMessage.Embed ? writer.out.putText(job.user()) : writer.out)
-                .putByte(1)
-                .asBuffer());
+        (job instanceof JobMessage.Embed ? writer.out.putText(job.user()) : writer.out).putByte(1);
+        if (job instanceof JobMessage.StartGeneration text && text.variant() instanceof JobMessage.Variant variant) {
+            writer.out.putSizedBytes(variant.preset().toBytes());
+            writer.putOptional(
+                    variant.projector(),
+                    file -> writer.out
+                            .putHash(file.infoHash())
+                            .putHash(file.piecesRoot())
+                            .putText(file.name())
+                            .putVarint(file.size()));
+        }
+        return new Frame.DoorMessage(writer.out.asBuffer());
     }
 
     static boolean isDiscard(Frame frame) {
@@ -130,9 +141,14 @@ final class ProxyMessageCodec {
             case JobMessage.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
             case JobMessage.BadRequest(String why) -> begin(Kind.BAD_REQUEST).putText(why);
-            case JobMessage.GenerationEvent.Prefilling(String text, int percent, List<String> machines) -> {
+            case JobMessage.GenerationEvent.Prefilling(
+                    String text,
+                    int percent,
+                    List<String> machines,
+                    boolean isOfPictures) -> {
                 begin(Kind.PREFILLING).putText(text).putVarint(percent + 1);
                 putList(machines, out::putText);
+                putFlag(isOfPictures);
             }
             case JobMessage.Waiting waiting -> begin(Kind.WAITING).putText(waiting.reason());
             case JobMessage.GenerationEvent.PromptScored(var scores) -> {
@@ -284,10 +300,16 @@ final class ProxyMessageCodec {
                 throw new MalformedException("a door's first message is a job");
             }
             String model = reader.in().remaining() == 0 ? "" : reader.shortText();
+            String user =
+                    job instanceof JobMessage.Embed && reader.in().remaining() > 0 ? reader.shortText() : job.user();
+            boolean isListed = reader.in().remaining() > 0 && reader.flag();
             return new Addressed(
-                    job instanceof JobMessage.Embed && reader.in().remaining() > 0 ? job.by(reader.shortText()) : job,
+                    job instanceof JobMessage.StartGeneration text
+                                    && reader.in().remaining() > 0
+                            ? text.of(reader.variant())
+                            : job.by(user),
                     model,
-                    reader.in().remaining() > 0 && reader.flag());
+                    isListed);
         });
     }
 
@@ -330,7 +352,8 @@ final class ProxyMessageCodec {
                     new JobMessage.GenerationEvent.Prefilling(
                             text(),
                             in.remaining() == 0 ? -1 : number(101) - 1,
-                            in.remaining() == 0 ? List.of() : list(this::shortText));
+                            in.remaining() == 0 ? List.of() : list(this::shortText),
+                            in.remaining() > 0 && flag());
                 case WAITING -> new JobMessage.Waiting(text(), false);
                 case SCORES -> new JobMessage.GenerationEvent.PromptScored(list(this::logprobs));
                 case PIECE ->
@@ -365,7 +388,18 @@ final class ProxyMessageCodec {
                             flag(),
                             flag(),
                             TraceContext.parse(optional(this::shortText))),
-                    optional(() -> new JobMessage.Resumed(list(this::number), Progress.read(in))));
+                    optional(() -> new JobMessage.Resumed(list(this::number), Progress.read(in))),
+                    null);
+        }
+
+        JobMessage.Variant variant() {
+            return new JobMessage.Variant(
+                    ModelPreset.parse(in.readSizedBytes("preset", 2 * ModelPreset.MAX_BYTES)),
+                    optional(() -> new Frame.FileEntry(
+                            in.readHash("info-hash"),
+                            in.readHash("root"),
+                            Metainfo.checkName(shortText()),
+                            in.readVarint("size", 0, Varint.MAX))));
         }
 
         private JobMessage.Prompt prompt() {

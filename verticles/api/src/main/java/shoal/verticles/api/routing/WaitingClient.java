@@ -7,7 +7,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.people.Person;
+import shoal.codec.residency.ModelCard;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.RequestFootprint;
@@ -22,6 +24,9 @@ import tools.jackson.databind.node.ObjectNode;
 public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedClient {
     /** The coordinator that the request's jobs go to first; null for this machine's. */
     @Nullable NodeId coordinator;
+
+    /** The model whose coordinator answers: the request's own, or another name of its weights. Null until it is routed. */
+    @Nullable ModelCard served;
 
     /** The request's entry in {@code shoal ps}; null unless it asks for text or vectors. */
     @Nullable InFlightRequest listed;
@@ -87,8 +92,8 @@ public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedCl
     /** Adds a header, if there is a response that can still take one. */
     void putHeader(String name, String value) {}
 
-    /** Keeps the requester from giving up. @param isLoading false if only other requests are in the way */
-    abstract void keepWaiting(ObjectNode body, String why, boolean isLoading);
+    /** Keeps the requester from giving up. */
+    abstract void keepWaiting(ObjectNode body, RequestStatus why);
 
     /** Whether {@link #asAsk} can do without a body. */
     abstract boolean hasRawBody();

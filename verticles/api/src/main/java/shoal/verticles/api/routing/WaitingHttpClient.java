@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
+import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;
@@ -67,14 +68,14 @@ final class WaitingHttpClient extends WaitingClient {
     }
 
     @Override
-    void keepWaiting(ObjectNode body, String why, boolean isLoading) {
+    void keepWaiting(ObjectNode body, RequestStatus why) {
         String path = request.normalizedPath();
         boolean isOllamas = path.startsWith("/api/");
-        if (isOllamas && isLoading) {
+        if (isOllamas && why.kind() != RequestStatus.Kind.QUEUED) {
             // A load may fail. Ollama's clients wait without a limit, and take only an error status for an error.
             return;
         }
-        OnDemandModelLoader.tellWhy(this, why);
+        OnDemandModelLoader.tellWhy(this, why.sentence());
         if (!body.path("stream").asBoolean(isOllamas && !path.startsWith("/api/embed"))) {
             JsonResponses.pad(request);
         } else if (isOllamas) {

@@ -40,7 +40,8 @@ class ProxyMessageCodecTest {
                 true,
                 false,
                 new JobMessage.Client("answer", "user", "{}", true, true, null),
-                new JobMessage.Resumed(List.of(1, 2), progress));
+                new JobMessage.Resumed(List.of(1, 2), progress),
+                null);
     }
 
     static List<JobMessage> messages() {

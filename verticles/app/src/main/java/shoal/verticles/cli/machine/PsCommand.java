@@ -96,12 +96,25 @@ public final class PsCommand extends ModelsCommand {
         var rows = new ArrayList<>(List.of(List.of("NAME", "SIZE", "RUNS ON", "STATE")));
         var reasons = new StringBuilder();
         for (JsonNode model : all) {
+            if (model.has("loaded_as")) {
+                continue;
+            }
+            String others = all.valueStream()
+                    .filter(other -> other.path("loaded_as").equals(model.path("name")))
+                    .map(other -> other.path("name").asString())
+                    .collect(Collectors.joining(", "));
+            if (!others.isEmpty()) {
+                reasons.append('\n')
+                        .append(screen.wrap(ErrorLine.printable(
+                                model.path("name").asString() + " also answers as " + others + ".")));
+            }
             rows.add(List.of(
                     model.path("name").asString(),
                     ByteSize.text(model.path("size").asLong(0)),
                     machines(model),
                     state(model)));
-            if (Set.of("waiting", "loading").contains(model.path("state").asString())) {
+            if (Set.of("waiting", "loading").contains(model.path("state").asString())
+                    || model.at("/wait/kind").asString("").startsWith("machine_")) {
                 reasons.append('\n')
                         .append(screen.wrap(
                                 ErrorLine.printable(model.path("reason").asString() + ".")));
@@ -111,6 +124,9 @@ public final class PsCommand extends ModelsCommand {
     }
 
     private static String state(JsonNode model) {
+        if (model.at("/wait/kind").asString("").startsWith("machine_")) {
+            return "needs " + ModelsCommand.joined(model.at("/wait/names"), " or ");
+        }
         String state = model.path("state").asString();
         int requests = model.path("requests").asInt();
         if (requests > 0) {

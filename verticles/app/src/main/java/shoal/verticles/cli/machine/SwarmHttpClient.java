@@ -183,10 +183,27 @@ public record SwarmHttpClient(URI base, @Nullable Path keyFile) {
             return new IOException("the Shoal that runs at " + base
                     + " is older than this command. Upgrade it, and run shoal restart there.");
         }
-        return new IOException(
-                body.path("error").isString()
-                        ? body.path("error").asString()
-                        : base + " says: " + body.path("error").path("message").asString("HTTP status " + status));
+        JsonNode error = body.path("error");
+        String message = error.isString()
+                ? error.asString()
+                : (error.has("wait") ? "" : base + " says: ")
+                        + error.path("message").asString("HTTP status " + status);
+        return error.path("status").asInt(status) >= 500
+                ? new SwarmFailure(message, error.at("/wait/alternative").asString(""))
+                : new IOException(message);
+    }
+
+    /** The swarm has failed, and nothing is wrong with the request. */
+    public static final class SwarmFailure extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        /** A model that would answer; may be empty. */
+        public final String alternative;
+
+        SwarmFailure(String message, String alternative) {
+            super(message);
+            this.alternative = alternative;
+        }
     }
 
     private <T> T send(String route, HttpRequest.Builder request, Reader<T> reader)

@@ -142,6 +142,7 @@ final class ChatLoop {
             case "" -> {
                 if (!text.isBlank()) {
                     conversation.ask(text, text);
+                    conversation.offerRetry();
                 }
             }
             case "/help", "/?" ->
@@ -166,7 +167,10 @@ final class ChatLoop {
                 confirm("The conversation is forgotten.");
             }
             case "/undo" -> conversation.undo();
-            case "/again" -> conversation.again();
+            case "/again" -> {
+                conversation.again();
+                conversation.offerRetry();
+            }
             case "/history" -> conversation.show();
             case "/system" -> {
                 settings.system = text.isEmpty() ? null : text;
@@ -309,11 +313,18 @@ final class ChatLoop {
                 .call("/api/show", ModelApiClient.about(name))
                 .path("messages");
         conversation.use(name);
+        if (conversation.isInterrupted()) {
+            confirm("You talk with " + name + ", which goes on with this conversation.");
+            conversation.again();
+            conversation.offerRetry();
+            return;
+        }
+        boolean forgets = conversation.messages.stream().anyMatch(message -> "user".equals(message.get("role")));
         settings.system = null; // It would hide the one that was saved.
         conversation.reset();
         saved.forEach(message -> confirm(
                 message.path("role").asString() + ": " + message.path("content").asString()));
-        confirm("You talk with " + name + ".");
+        confirm("You talk with " + name + "." + (forgets ? " The earlier conversation is forgotten." : ""));
     }
 
     /** The model's own messages are saved too, since they went before these. */

@@ -11,6 +11,7 @@ import shoal.bridge.model.text.jinja.TemplateException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.ModelApiClient;
+import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
@@ -33,6 +34,8 @@ abstract class Conversation {
     private final List<String> waitingDocuments = new ArrayList<>();
     private boolean failed;
     private boolean toldForgetting;
+    private boolean isInterrupted;
+    private String alternative = "";
 
     /** A reply that was stopped before its first token. The next question drops it, or the model would copy the silence. */
     private @Nullable Map<String, Object> stoppedEmpty;
@@ -75,7 +78,11 @@ abstract class Conversation {
     /** A message's content as the user is shown it. */
     abstract String shown(@Nullable Object content);
 
-    /** Prints the reply to the messages, and adds it. Returns whether it was stopped before its first token. */
+    /**
+     * Prints the reply to the messages, and adds it. Returns whether it was stopped before its first token.
+     *
+     * @throws SwarmHttpClient.SwarmFailure after it has added as much of the reply as there is
+     */
     abstract boolean reply() throws IOException;
 
     /** Whether another reply to the same question may differ. */
@@ -91,6 +98,11 @@ abstract class Conversation {
     /** Whether the last question got no answer. */
     final boolean hasFailed() {
         return failed;
+    }
+
+    /** Whether the swarm has failed to answer the last question, which is kept. */
+    final boolean isInterrupted() {
+        return isInterrupted && endsWith("assistant");
     }
 
     void reset() {
@@ -117,7 +129,21 @@ abstract class Conversation {
         toldForgetting = true;
     }
 
+    /** In a chat, says how to go on after the swarm has failed. */
+    final void offerRetry() {
+        if (isInterrupted()) {
+            tell(
+                    environment,
+                    "(your question is kept: /again asks it again"
+                            + (alternative.isEmpty()
+                                    ? ""
+                                    : ", and /load " + ErrorLine.printable(alternative) + " asks that model")
+                            + ")");
+        }
+    }
+
     final void undo() {
+        isInterrupted = false;
         if (dropWaiting()) {
             return;
         }
@@ -160,7 +186,7 @@ abstract class Conversation {
         message.put("content", withImages(asked));
         messages.add(message);
         answer();
-        if (failed && hasDocuments) {
+        if (failed && !isInterrupted && hasDocuments) {
             tell(environment, "(to send a part of a document: /file FILE 1-3 in a chat, or shoal run --pages 1-3)");
         }
     }
@@ -224,11 +250,20 @@ abstract class Conversation {
     }
 
     private void answer() {
+        isInterrupted = false;
         try {
             if (reply()) {
                 stoppedEmpty = messages.getLast();
             }
             failed = false;
+        } catch (SwarmHttpClient.SwarmFailure failure) {
+            failed = true;
+            isInterrupted = true;
+            alternative = failure.alternative;
+            if (messages.getLast().equals(ChatPrompt.message("assistant", ""))) {
+                stoppedEmpty = messages.getLast();
+            }
+            tell(environment, "shoal: " + ErrorLine.printable(String.valueOf(failure.getMessage())));
         } catch (IOException | TemplateException | IllegalArgumentException | IllegalStateException failure) {
             failed = true;
             messages.removeLast(); // The question is dropped, so that the user can rephrase it.

@@ -184,6 +184,9 @@ final class SwarmConversation extends Conversation {
         } catch (IOException failure) {
             if (!listen(null)) {
                 reply.breakOff();
+                if (failure instanceof SwarmHttpClient.SwarmFailure) {
+                    messages.add(reply.message());
+                }
                 throw failure;
             }
             told.put("stopped", "cancelled");

@@ -12,7 +12,6 @@ import shoal.bridge.model.text.PictureMarks;
 import shoal.bridge.vision.Picture;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Pixels;
-import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
 import shoal.verticles.bus.JobMessage;
@@ -28,7 +27,7 @@ public final class ImageChat {
     private static final String PART = "image_url";
 
     private final ServedModel model;
-    private final @Nullable ProjectorConfig projector;
+    private final ProjectorFinder.@Nullable Found projector;
     private final Map<ImageCacheKey, String> damaged;
     private final String scope;
     private final int maxTokens;
@@ -48,7 +47,7 @@ public final class ImageChat {
             Environment environment,
             JobMessage.Prompt.Chat chat,
             ServedModel model,
-            @Nullable ProjectorConfig projector,
+            ProjectorFinder.@Nullable Found projector,
             Profile profile,
             Map<ImageCacheKey, String> damaged,
             String scope) {
@@ -94,6 +93,11 @@ public final class ImageChat {
         return warnings;
     }
 
+    /** Only a prompt with images has one. */
+    ProjectorFinder.Found projector() {
+        return Objects.requireNonNull(projector);
+    }
+
     /** The size of an image's file, which may have come from a short URL. */
     long fileBytes(Picture image) {
         return Objects.requireNonNull(files.get(image)).sizeBytes();
@@ -102,7 +106,8 @@ public final class ImageChat {
     /** Decodes and resizes one of the prompt's images. */
     Pixels pixels(Picture image) {
         try {
-            return Objects.requireNonNull(projector)
+            return projector()
+                    .config()
                     .resize(Objects.requireNonNull(files.get(image)).decode(), image);
         } catch (MalformedException damage) {
             damaged.put(new ImageCacheKey(scope, image), String.valueOf(damage.getMessage()));
@@ -147,7 +152,7 @@ public final class ImageChat {
                 throw new MalformedException("a request may have " + MAX_IMAGES + " pictures; leave older ones out");
             }
             var file = new ImageFile(addresses.read(url));
-            Picture image = file.seenBy(projector, maxTokens);
+            Picture image = file.seenBy(projector.config(), maxTokens);
             if (damaged.get(new ImageCacheKey(scope, image)) instanceof String damage) {
                 throw new MalformedException(damage);
             }

@@ -33,6 +33,9 @@ final class ImageEmbeddingCache {
         /** False once a GPU may have made the vectors. */
         boolean isExact = true;
 
+        /** Null unless its vectors are on their way. */
+        @Nullable RemoteImageEncoding encoding;
+
         private Entry(long bytes, long fileBytes) {
             this.bytes = bytes;
             this.fileBytes = fileBytes;

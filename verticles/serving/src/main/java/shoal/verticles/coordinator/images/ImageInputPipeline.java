@@ -11,12 +11,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.Picture;
 import shoal.bridge.vision.PictureFeed;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.ProjectorConfig;
+import shoal.codec.base.NodeId;
 import shoal.codec.serving.ImageRows;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.Frame;
@@ -66,9 +68,14 @@ public final class ImageInputPipeline {
      * The images of one request.
      *
      * @param decoded fails if a file is damaged
+     * @param progress null while other requests' images are ahead, and once all are encoded
      * @param release is to run once, when the request is over
      */
-    public record Held(Future<?> decoded, Future<ImageRows> rows, Runnable release) {}
+    public record Held(
+            Future<?> decoded, Future<ImageRows> rows, Supplier<@Nullable Looking> progress, Runnable release) {}
+
+    /** @param percent of all the request's images that were not encoded before */
+    public record Looking(NodeId node, int percent) {}
 
     private record Rows(PictureFeed feed, boolean isExact) implements ImageRows {
         @Override
@@ -95,10 +102,10 @@ public final class ImageInputPipeline {
         decoder = vertx.createSharedWorkerExecutor("picture-decoder", 1);
     }
 
-    /** Tokenizes a conversation that {@link ImageChat#hasPictures}. A projector that was seeded after the start is found now. */
-    public Future<ImageChat> read(ServedModel model, JobMessage.Prompt chat, String user) {
-        return (model.images().kind() == null ? Future.<Void>succeededFuture() : finder.look(model)).compose(_ -> {
-            ProjectorFinder.Found projector = finder.found();
+    /** Tokenizes a conversation that {@link ImageChat#hasPictures}.  */
+    public Future<ImageChat> read(
+            ServedModel model, JobMessage.@Nullable Variant variant, JobMessage.Prompt chat, String user) {
+        return finder.of(model, variant).compose(projector -> {
             return reading.run(
                     user,
                     () -> readers.executeBlocking(
@@ -106,7 +113,7 @@ public final class ImageInputPipeline {
                                     environment,
                                     (JobMessage.Prompt.Chat) chat,
                                     model,
-                                    projector == null ? null : projector.config(),
+                                    projector,
                                     profile,
                                     damaged,
                                     Users.scope(user)),
@@ -116,7 +123,7 @@ public final class ImageInputPipeline {
 
     /** Starts on the images whose vectors are not here; null if there is no room for them now. */
     public @Nullable Held hold(ImageChat chat, String user) {
-        ProjectorFinder.Found projector = Objects.requireNonNull(finder.found());
+        ProjectorFinder.Found projector = chat.projector();
         ProjectorConfig config = projector.config();
         PicturePrompt prompt = chat.prompt();
         long pixelBytes = (long) Pixels.CHANNELS * config.tokenSide() * config.tokenSide();
@@ -124,7 +131,7 @@ public final class ImageInputPipeline {
             cache.dropInexact();
         }
         Map<Picture, ImageEmbeddingCache.Entry> entries = cache.hold(
-                Users.scope(user),
+                Users.scope(user) + " " + projector.file().piecesRoot().toHex(),
                 prompt.pictures(),
                 (long) Float.BYTES * config.vectorWidth() + pixelBytes,
                 chat::fileBytes);
@@ -144,6 +151,9 @@ public final class ImageInputPipeline {
             decoded.add(entry.decoded);
             vectors.put(image, entry.vectors.future());
         });
+        List<ImageEmbeddingCache.Entry> fresh = entries.values().stream()
+                .filter(entry -> !entry.vectors.future().isComplete())
+                .toList();
         return new Held(
                 Future.all(decoded),
                 Future.all(List.copyOf(vectors.values()))
@@ -153,7 +163,20 @@ public final class ImageInputPipeline {
                                         image -> Objects.requireNonNull(vectors.get(image))
                                                 .result()),
                                 entries.values().stream().allMatch(entry -> entry.isExact))),
+                () -> looking(fresh),
                 () -> entries.values().forEach(ImageEmbeddingCache.Entry::release));
+    }
+
+    private static @Nullable Looking looking(List<ImageEmbeddingCache.Entry> images) {
+        int done = (int) images.stream()
+                .filter(entry -> entry.vectors.future().isComplete())
+                .count();
+        for (ImageEmbeddingCache.Entry entry : images) {
+            if (entry.encoding instanceof RemoteImageEncoding remote && remote.node() instanceof NodeId node) {
+                return new Looking(node, (100 * done + remote.percent()) / images.size());
+            }
+        }
+        return null;
     }
 
     private Future<?> encode(
@@ -162,9 +185,13 @@ public final class ImageInputPipeline {
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
         int values = image.grid().tokens() * projector.config().vectorWidth();
         var remote = new RemoteImageEncoding(endpoint, driver, frame, values);
+        entry.encoding = remote;
         lastEncoding = lastEncoding
                 .transform(_ -> remote.run(vertx, entry::isHeld))
-                .andThen(_ -> entry.isExact = remote.isExact())
+                .andThen(_ -> {
+                    entry.isExact = remote.isExact();
+                    entry.encoding = null;
+                })
                 .onComplete(entry.vectors);
         return lastEncoding;
     }

@@ -3,8 +3,10 @@ package shoal.verticles.coordinator.images;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -15,12 +17,14 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Presence;
 import shoal.bridge.vision.ProjectorConfig;
 import shoal.bridge.vision.ProjectorNames;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ModelFileSelector;
@@ -39,6 +43,7 @@ public final class ProjectorFinder {
     private final Profile profile;
     private final ModelOrigin origin;
     private final Set<String> said = new HashSet<>();
+    private final Map<Hash256, Found> ofVariants = new HashMap<>();
     private @Nullable Found found;
 
     record Found(Frame.FileEntry file, ProjectorConfig config) {}
@@ -53,6 +58,19 @@ public final class ProjectorFinder {
 
     public @Nullable Found found() {
         return found;
+    }
+
+    /** The projector of a job's model, or null if it has none. One that was seeded after the start is found now. */
+    Future<@Nullable Found> of(ServedModel model, JobMessage.@Nullable Variant variant) {
+        if (variant == null) {
+            return (model.images().kind() == null ? Future.<Void>succeededFuture() : look(model)).map(_ -> found);
+        }
+        if (!(variant.projector() instanceof Frame.FileEntry file)) {
+            return Future.succeededFuture();
+        }
+        return ofVariants.get(file.piecesRoot()) instanceof Found known
+                ? Future.succeededFuture(known)
+                : read(model, file).onSuccess(read -> ofVariants.put(file.piecesRoot(), read));
     }
 
     /** Looks for it unless it is known. It fails only for a projector that the profile names. */

@@ -36,6 +36,7 @@ final class RemoteImageEncoding {
     private @Nullable Future<FrameStream> attempt;
     private @Nullable NodeId node;
     private boolean isExact;
+    private int percent;
     private int idleChecks;
     private long advancedNanos;
 
@@ -65,6 +66,15 @@ final class RemoteImageEncoding {
         return isExact;
     }
 
+    int percent() {
+        return percent;
+    }
+
+    /** Null while no node has the picture. */
+    @Nullable NodeId node() {
+        return attempt == null ? null : node;
+    }
+
     private void check(boolean wanted) {
         Contact first = driver.ready() instanceof Pipeline ready
                 ? ready.hops().getFirst().node()
@@ -89,6 +99,7 @@ final class RemoteImageEncoding {
         node = first.id();
         isExact = !mayUseGpu(driver);
         vectors.clear();
+        percent = 0;
         Runnable lost = () -> {
             if (attempt == opened) {
                 abandon();
@@ -113,6 +124,9 @@ final class RemoteImageEncoding {
                     done.tryComplete(vectors.array());
                 }
             }
+            case Frame.Refused(ErrorCode code, String message)
+            when code == ErrorCode.WAITING ->
+                percent = message.matches("\\d{1,2}") ? Integer.parseInt(message) : percent;
             case Frame.Refused refusal when refusal.code() == ErrorCode.LOST -> abandon();
             case Frame.Refused refusal ->
                 done.tryFail(new CommandException("the node with the first layers: " + refusal.message()));

@@ -202,6 +202,31 @@ public record ServedModel(
         }
     }
 
+    /** The same weights with another name's template and sampling. Blocks. @throws CommandException if the template is none */
+    public ServedModel with(ModelPreset preset) {
+        if (whole == null) {
+            throw new CommandException("the shards of " + name() + " are files, which serve one name alone");
+        }
+        try {
+            return new ServedModel(
+                    manifest,
+                    config,
+                    layout,
+                    needs,
+                    tokenizer,
+                    chat(whole.header, tokenizer, preset),
+                    gaps,
+                    embedder,
+                    preset.sampling().over(RecommendedSampling.of(whole.header)),
+                    images,
+                    kind,
+                    metadataBytes,
+                    whole);
+        } catch (MalformedException | TemplateException wrong) {
+            throw new CommandException("the model's chat template: " + wrong.getMessage());
+        }
+    }
+
     /** As {@link StageArithmetic#shortRopeContext}; 0 for a split model, whose vocabulary file has no tensors. */
     public int shortRopeContext() {
         return whole == null ? 0 : StageArithmetic.shortRopeContext(whole.header());

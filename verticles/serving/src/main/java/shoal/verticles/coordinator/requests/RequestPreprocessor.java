@@ -15,10 +15,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.internal.model.text.ThinkingBudget;
+import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.Abilities;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
+import shoal.codec.models.ModelList;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
@@ -64,7 +66,7 @@ public final class RequestPreprocessor {
     private final EngineDriver engine;
     private final Audits audits;
     private final ImageInputPipeline pictures;
-    private final ModelPreset preset;
+    private final ModelVariants variants;
     private final Supplier<String> waitingReason;
     private final Supplier<Collection<Result.Capabilities>> nodes;
 
@@ -77,7 +79,8 @@ public final class RequestPreprocessor {
     private long progressTimer;
     private final FairWorkerQueue tokenizing = new FairWorkerQueue(1);
 
-    private record Generating(String job, long sinceNanos) {}
+    /** @param images null if it has none */
+    private record Generating(String job, long sinceNanos, ImageInputPipeline.@Nullable Held images) {}
 
     /** @param response null for an embedding */
     private record Running(long request, @Nullable OutputProcessor response) {}
@@ -101,14 +104,15 @@ public final class RequestPreprocessor {
         this.engine = engine;
         this.audits = audits;
         this.pictures = pictures;
-        this.preset = preset;
+        variants = new ModelVariants(vertx, preset, profile.coordinator().chatTemplate() != null);
         this.waitingReason = waitingReason;
     }
 
     public void start() {
         bus.answerLocally(BusAddresses.START_GENERATION, job -> {
             bus.tell(BusAddresses.BUSY, new LifecycleMessage.Busy());
-            return admit(withPreset(job, preset), List.of(), new ResponseTiming(System.nanoTime()));
+            return admit(
+                    withPreset(job, variants.preset(job.variant())), List.of(), new ResponseTiming(System.nanoTime()));
         });
         bus.answerLocally(BusAddresses.EMBED, this::embed);
         bus.answerLocally(BusAddresses.TOKENIZE, this::tokenize);
@@ -148,30 +152,31 @@ public final class RequestPreprocessor {
     }
 
     private Future<JobMessage.Tokenized> tokenize(JobMessage.Tokenize wish) {
-        ServedModel model = driver.serving();
-        JobMessage.Prompt prompt = withPreset(wish.prompt(), preset);
-        return ImageChat.hasImages(prompt)
-                ? pictures.read(model, prompt, wish.user())
-                        .map(chat -> model.tokenized(chat.prompt().tokens()))
-                : onWorker(
-                        laneOf(wish.user(), prompt),
-                        () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial())));
+        JobMessage.Prompt prompt = withPreset(wish.prompt(), variants.preset(wish.variant()));
+        return variants.model(driver.serving(), wish.variant())
+                .compose(model -> ImageChat.hasImages(prompt)
+                        ? pictures.read(model, wish.variant(), prompt, wish.user())
+                                .map(chat -> model.tokenized(chat.prompt().tokens()))
+                        : onWorker(
+                                laneOf(wish.user(), prompt),
+                                () -> model.tokenized(model.encode(prompt, wish.addSpecial(), wish.parseSpecial()))));
     }
 
     private Future<JobMessage.Admission> admit(
             JobMessage.StartGeneration job, List<JobMessage.Warning> warnings, ResponseTiming clock) {
-        ServedModel model = driver.serving();
-        return ImageChat.hasImages(job.prompt())
-                ? pictures.read(model, job.prompt(), job.user()).compose(chat -> admit(job, warnings, clock, chat))
-                : admit(job, warnings, clock, null);
+        return variants.model(driver.serving(), job.variant())
+                .compose(model -> ImageChat.hasImages(job.prompt())
+                        ? pictures.read(model, job.variant(), job.prompt(), job.user())
+                                .compose(chat -> admit(model, job, warnings, clock, chat))
+                        : admit(model, job, warnings, clock, null));
     }
 
     private Future<JobMessage.Admission> admit(
+            ServedModel model,
             JobMessage.StartGeneration job,
             List<JobMessage.Warning> warnings,
             ResponseTiming clock,
             @Nullable ImageChat chat) {
-        ServedModel model = driver.knownModel();
         // An answer that began with more memory goes on as far as the stages hold it, and then waits for others.
         int context = job.resumed() != null || job.prompt() instanceof JobMessage.Prompt.Journalled
                 ? model.contextLength(profile.compute().contextLength())
@@ -203,9 +208,7 @@ public final class RequestPreprocessor {
                         return Future.succeededFuture(new JobMessage.PromptTooLong(prompt.size(), context));
                     }
                     var accepted = new JobMessage.GenerationAccepted(
-                            preset.names().isEmpty()
-                                    ? model.name()
-                                    : preset.names().getFirst(),
+                            ModelList.nameOf(model.name(), variants.preset(job.variant())),
                             model.tokenized(prompt),
                             Stream.of(
                                             warnings,
@@ -304,7 +307,7 @@ public final class RequestPreprocessor {
         }
         long id = response.request();
         running.put(job.id(), new Running(id, response));
-        generating.put(id, new Generating(job.id(), System.nanoTime()));
+        generating.put(id, new Generating(job.id(), System.nanoTime(), held));
         if (generating.size() == 1) {
             progressTimer = vertx.setPeriodic(WORD_MILLIS, _ -> tellProgress());
         }
@@ -339,9 +342,18 @@ public final class RequestPreprocessor {
     }
 
     private void tellProgress() {
+        for (Generating each : generating.values()) {
+            if (each.images != null
+                    && each.images.progress().get() instanceof ImageInputPipeline.Looking(NodeId node, int percent)) {
+                bus.tell(
+                        BusAddresses.generation(each.job),
+                        new JobMessage.GenerationEvent.Prefilling(
+                                "looking at a picture, " + percent + " %", percent, List.of(node.toShortHex()), true));
+            }
+        }
         if (driver.engine() instanceof Engine leading) {
             for (PromptProgress prompt : leading.prompts()) {
-                if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos)
+                if (generating.get(prompt.request()) instanceof Generating(String job, long sinceNanos, var _)
                         && System.nanoTime() - sinceNanos >= WORD_MILLIS * 1_000_000) {
                     bus.tell(BusAddresses.generation(job), new JobMessage.GenerationEvent.Prefilling(prompt));
                 }

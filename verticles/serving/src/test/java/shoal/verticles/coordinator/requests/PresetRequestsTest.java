@@ -27,6 +27,7 @@ final class PresetRequestsTest {
                 false,
                 false,
                 new JobMessage.Client("id", "", null, false, false, null),
+                null,
                 null);
     }
 
