@@ -169,7 +169,8 @@ class HouseTest {
         may("codec.serving.world", "codec.expert", "codec.member", "codec.swarm");
         may("verticles.swarmstate", "verticles.client");
         may("verticles.prefix", "verticles.order");
-        may("verticles.api.routing", "codec.command", "verticles.client");
+        may("verticles.api.routing", "codec.command", "codec.metainfo", "verticles.client");
+        may("verticles.cli.common", "verticles.disk");
         may("verticles.machine", "verticles.inferencestage", "verticles.forecast");
         // These read the cluster state, or a part of it.
         for (String reader : List.of(
@@ -177,6 +178,7 @@ class HouseTest {
                 "api.anthropic",
                 "api.embeddings",
                 "api.generation",
+                "api.http",
                 "api.llamacpp",
                 "api.ollama",
                 "api.openai",

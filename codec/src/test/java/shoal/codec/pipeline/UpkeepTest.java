@@ -136,7 +136,7 @@ load 1-1@b NOW""", planned(0, 1, 900));
 Covered(2)
 Watch([a, b])
 Try(0-0@a, 1-1@b, epoch 1, PT1M)""", loaded());
-        assertEquals("it waits for a canary token to pass through all stages.", Brief.of(upkeep.whyNotReady()));
+        assertEquals("it waits for the machines to try their layers.", Brief.of(upkeep.whyNotReady()));
         assertEquals("""
 Watch([a, b])
 use 0-0@a, 1-1@b, epoch 1

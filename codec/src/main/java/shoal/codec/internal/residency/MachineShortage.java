@@ -1,10 +1,10 @@
 package shoal.codec.internal.residency;
 
+import java.util.Collection;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.placement.PlacementReconciler;
 import shoal.codec.residency.Runner;
 
 /**
@@ -21,12 +21,10 @@ public record MachineShortage(List<NodeId> working) {
     }
 
     /** The candidates of a coordinator in this state. */
-    public static List<NodeId> toList(NodeId self, Runner.State state, PlacementReconciler placement) {
-        return state == Runner.State.STUCK && placement.waitsForNodes()
-                ? Stream.concat(
-                                Stream.of(self),
-                                placement.workingNodes().stream().sorted())
-                        .toList()
+    public static List<NodeId> toList(
+            NodeId self, Runner.State state, boolean waitsForNodes, Collection<NodeId> working) {
+        return state == Runner.State.STUCK && waitsForNodes
+                ? Stream.concat(Stream.of(self), working.stream().sorted()).toList()
                 : List.of();
     }
 }

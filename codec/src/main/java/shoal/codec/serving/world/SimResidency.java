@@ -126,7 +126,11 @@ final class SimResidency {
                     false,
                     own.state.requestCount() > 0,
                     nodes,
-                    MachineShortage.toList(host.id, load, own.state.upkeep().reconciler()),
+                    MachineShortage.toList(
+                            host.id,
+                            load,
+                            own.state.upkeep().reconciler().waitsForNodes(),
+                            own.state.upkeep().reconciler().workingNodes()),
                     "",
                     card(own, host));
             if (!now.equals(told)) {

@@ -26,8 +26,10 @@ final class SimWaitCheck {
 
     /** @param waits as {@link Residency#waits} */
     void check(Map<String, RequestStatus> waits, long nowNanos) {
-        List<RequestStatus> wrong =
-                waits.values().stream().filter(wait -> !isTrue(wait)).toList();
+        // A machine without a request rests, and asks for news only when somebody looks.
+        List<RequestStatus> wrong = waits.values().stream()
+                .filter(wait -> own.hasRequestFor(wait.model()) && !isTrue(wait))
+                .toList();
         falseSinceNanos.keySet().retainAll(wrong);
         for (RequestStatus wait : wrong) {
             long since = falseSinceNanos.computeIfAbsent(wait, _ -> nowNanos);

@@ -94,7 +94,7 @@ final class LinkStoryTest {
         desk.cut();
         desk.crash();
         String said = ask(desk.restart()).body();
-        assertTrue(said.contains("too little memory"), said);
+        assertTrue(said.contains("needs laptop, which is off"), said);
         desk.reconnect();
         testbed.await(() -> ask(desk).statusCode() == 200);
         assertFalse(desk.machine().output().contains("canary token did not pass"), desk::said);

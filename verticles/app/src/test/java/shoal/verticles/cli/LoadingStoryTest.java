@@ -107,8 +107,11 @@ class LoadingStoryTest {
 
         desk.crash();
         assertEquals(story, story(attic, "first", 100));
+        String ps = attic.command("ps");
         assertTrue(
-                attic.command("ps").matches("(?s).*first +6 MB +(attic . laptop|laptop . attic) +leaves in 5 min.*"));
+                ps.matches(
+                        "(?s).*stories-q8_0.gguf +6 MB +(attic . laptop|laptop . attic) +leaves in 5 min.*also answers as first.*"),
+                ps);
         assertEquals("first is unloaded", attic.command("stop", "first").strip());
         attic.command("rm", "bert.gguf");
         testbed.await(() -> loaded(laptop).isEmpty());

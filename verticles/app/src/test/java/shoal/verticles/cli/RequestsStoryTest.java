@@ -122,7 +122,7 @@ final class RequestsStoryTest {
         crowd.forEach(RequestsStoryTest::assertCancelled);
 
         var waiting = ask(desk, KEPT, LONG.replace(MODEL, "other.gguf"), ann);
-        awaitRow(desk, "Ann +other.gguf .*waiting for the model");
+        awaitRow(desk, "Ann +other.gguf .*waiting for memory");
         assertEquals("Cancelled 1 request.", desk.command("cancel", "--model", "other.gguf"));
         assertCancelled(waiting);
 

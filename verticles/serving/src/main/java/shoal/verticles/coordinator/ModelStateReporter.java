@@ -264,7 +264,11 @@ final class ModelStateReporter {
                 false,
                 busy,
                 nodes,
-                MachineShortage.toList(peers.nodeId(), now, state.upkeep().reconciler()),
+                MachineShortage.toList(
+                        peers.nodeId(),
+                        now,
+                        state.upkeep().reconciler().waitsForNodes(),
+                        state.upkeep().reconciler().workingNodes()),
                 now == Runner.State.LOADING
                         ? state.upkeep().awaited()
                         : now == Runner.State.STUCK

@@ -50,6 +50,10 @@ public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles fil
 
     /** Its header, which a running machine fetches from the others if it has to. Empty if it is not to be had here. */
     public Optional<ModelPreview> preview() throws IOException {
+        return preview(true);
+    }
+
+    private Optional<ModelPreview> preview(boolean mayAskAgain) throws IOException {
         Optional<Path> file = wholeFile();
         if (file.isEmpty() && machine.isRunning()) {
             file = Optional.of(machine.give(new Order.Header(entry.name())).path())
@@ -60,8 +64,16 @@ public record ListedModel(MachineStore machine, ModelEntry entry, ModelFiles fil
             return Optional.empty();
         }
         Path shown = Path.of(ModelName.withoutFolders(entry.name()).replaceAll("[:*?\"<>|]", "-"));
-        return Optional.of(new ModelPreview(
-                shown, files.weights().size(), ModelPreview.of(file.get()).header(), false, List.of()));
+        try {
+            return Optional.of(new ModelPreview(
+                    shown, files.weights().size(), ModelPreview.of(file.get()).header(), false, List.of()));
+        } catch (IOException unreadable) {
+            // A download that ends meanwhile moves its file.
+            if (mayAskAgain && !Files.exists(file.get())) {
+                return preview(false);
+            }
+            throw unreadable;
+        }
     }
 
     public IOException notHere() {
