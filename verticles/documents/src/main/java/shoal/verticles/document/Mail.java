@@ -4,8 +4,12 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.StringJoiner;
 import java.util.regex.Pattern;
 import org.apache.james.mime4j.codec.DecodeMonitor;
 import org.apache.james.mime4j.codec.DecoderUtil;
@@ -23,9 +27,18 @@ final class Mail {
     /** A mailbox begins each of its mails with such a line. */
     private static final Pattern NEXT_MAIL = Pattern.compile("(?m)^From \\S+ .*\\d\\d:\\d\\d.*\\R(?=[\\w-]+:)");
 
-    private static final List<String> HEADERS = List.of("From", "To", "Cc", "Date", "Subject");
+    private static final List<String> HEADERS = List.of("From", "Reply-To", "To", "Cc", "Bcc", "Date", "Subject");
+
+    /** Senders offer these forms of one text, of which a mail program shows one. */
+    private static final String FORMS =
+            "text/(plain|html|enriched|richtext|rtf|x-amp-html|watch-html)|application/xhtml\\+xml";
+
+    private static final Pattern CONTENT_ID = Pattern.compile("cid:([^\\s\"'<>)]+)");
 
     private final Omissions omissions;
+
+    /** The parts that the HTML read so far shows as its pictures. */
+    private final Set<String> referenced = new HashSet<>();
 
     private Mail(Omissions omissions) {
         this.omissions = omissions;
@@ -61,7 +74,7 @@ final class Mail {
     private String message(Message message) throws IOException {
         var text = new StringBuilder();
         for (String name : HEADERS) {
-            if (message.getHeader().getField(name) instanceof Field field) {
+            for (Field field : message.getHeader().getFields(name)) {
                 text.append(name + ": " + decoded(field.getBody()) + "\n");
             }
         }
@@ -82,7 +95,7 @@ final class Mail {
         boolean isHtml = entity.getMimeType().matches("text/html|application/xhtml\\+xml");
         if (!(entity.getBody() instanceof SingleBody body)
                 || "attachment".equals(entity.getDispositionType())
-                || !isHtml && !entity.getMimeType().equals("text/plain")) {
+                || !isHtml && !entity.getMimeType().matches("text/(plain|calendar)")) {
             String name = decoded(Objects.toString(entity.getFilename(), parameter(entity, "name")));
             omissions.add(Unread.ATTACHMENT, name);
             return "[attached: " + (name.isEmpty() ? entity.getMimeType() : name) + "]";
@@ -90,11 +103,18 @@ final class Mail {
         String charset = parameter(entity, "charset");
         try (InputStream in = body.getInputStream()) {
             byte[] bytes = in.readAllBytes();
-            return isHtml
-                    ? WebPage.text(bytes, charset, omissions)
-                    : PlainText.labelled(bytes, charset, omissions)
-                            .replace("\r\n", "\n")
-                            .strip();
+            if (isHtml) {
+                CONTENT_ID
+                        .matcher(new String(bytes, StandardCharsets.ISO_8859_1))
+                        .results()
+                        .forEach(id -> referenced.add("<" + id.group(1) + ">"));
+                return WebPage.text(bytes, charset, omissions);
+            }
+            String text = PlainText.labelled(bytes, charset, omissions)
+                    .replace("\r\n", "\n")
+                    .strip();
+            return EmbeddedFiles.removed(
+                    entity.getMimeType().equals("text/calendar") ? Invitation.text(text) : text, omissions);
         }
     }
 
@@ -109,22 +129,60 @@ final class Mail {
         if (parts.isEmpty()) {
             return omissions.add(Unread.ELEMENT, "multipart");
         }
-        return switch (multipart.getSubType()) {
-            // The last form that a mail program can show is the one that it shows.
-            case "alternative" ->
-                content(parts.reversed().stream()
-                        .filter(part -> part.getMimeType().matches("text/(html|plain)|multipart/.*"))
-                        .findFirst()
-                        .orElse(parts.getFirst()));
-            // The other parts are the first one's pictures and styles, or its signature.
-            case "related", "signed" -> content(parts.getFirst());
-            default -> {
-                var text = new StringBuilder();
-                for (Entity part : parts) {
-                    text.append(content(part)).append("\n\n");
-                }
-                yield text.toString().strip();
+        if (multipart.getSubType().equals("alternative")) {
+            return alternatives(parts);
+        }
+        var texts = new StringJoiner("\n\n");
+        for (Entity part : parts) {
+            if (part == parts.getFirst() || !isLeftOut(part, multipart.getSubType())) {
+                texts.add(content(part));
             }
+        }
+        return texts.toString().strip();
+    }
+
+    /** Only these parts are left out without a word: a signature, and what a page is drawn with. */
+    private boolean isLeftOut(Entity part, String kind) {
+        return switch (kind) {
+            case "signed" -> part.getMimeType().endsWith("-signature");
+            case "related" ->
+                part.getHeader().getField("Content-Location") != null
+                        || part.getMimeType().equals("text/css")
+                        || part.getMimeType().startsWith("image/")
+                                && part.getHeader().getField("Content-ID") instanceof Field id
+                                && referenced.contains(id.getBody().strip());
+            default -> false;
         };
+    }
+
+    /** A mail program shows the last form that it can, and beside it what is no form of the text, such as an invitation. */
+    private String alternatives(List<Entity> parts) throws IOException {
+        String shown = "";
+        var beside = new ArrayDeque<String>();
+        for (Entity part : parts.reversed()) {
+            if (shown.isEmpty() && part.getMimeType().matches("text/(html|plain)|multipart/.*")) {
+                shown = content(part);
+            } else {
+                beside.addFirst(besideText(part));
+            }
+        }
+        beside.addFirst(shown);
+        beside.removeIf(String::isEmpty);
+        return beside.isEmpty() && !parts.getFirst().getMimeType().matches("text/(html|plain)|multipart/.*")
+                ? content(parts.getFirst())
+                : String.join("\n\n", beside);
+    }
+
+    private String besideText(Entity part) throws IOException {
+        if (!(part.getBody() instanceof Multipart multipart)) {
+            return part.getMimeType().matches(FORMS) && !"attachment".equals(part.getDispositionType())
+                    ? ""
+                    : content(part);
+        }
+        var texts = new StringJoiner("\n");
+        for (Entity inner : multipart.getBodyParts()) {
+            texts.add(besideText(inner));
+        }
+        return texts.toString().strip();
     }
 }

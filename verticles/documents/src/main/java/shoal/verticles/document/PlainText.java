@@ -53,12 +53,19 @@ final class PlainText {
     static Document of(byte[] file, Pages chosen) {
         try {
             String text = TextFile.decode(file);
-            return text.indexOf(0) >= 0
-                    ? Document.of(DocumentFault.BINARY)
-                    : Document.of(Document.pagesOf(text), chosen, List.of());
+            return text.indexOf(0) >= 0 ? Document.of(DocumentFault.BINARY) : document(text, chosen, List.of());
         } catch (CharacterCodingException notUnicode) {
             return guessed(file, chosen);
         }
+    }
+
+    private static Document document(String text, Pages chosen, List<String> guesses) {
+        var omissions = new Omissions();
+        List<String> pages = Document.pagesOf(EmbeddedFiles.removed(text, omissions));
+        guesses.forEach(omissions::guess);
+        return omissions.kinds().isEmpty()
+                ? Document.of(pages, chosen, guesses)
+                : omissions.document(pages, chosen, DocumentFault.BINARY);
     }
 
     /** @param label the encoding that a mail or a web page names, perhaps wrongly; empty if none */
@@ -100,10 +107,7 @@ final class PlainText {
         String utf8 = new String(file, StandardCharsets.UTF_8);
         long broken = utf8.chars().filter(each -> each == 0xFFFD).count();
         if (utf8.chars().filter(each -> each > 127).count() > 4 * broken) {
-            return Document.of(
-                    Document.pagesOf(utf8),
-                    chosen,
-                    List.of("Some of its characters are damaged, and are shown as \uFFFD."));
+            return document(utf8, chosen, List.of("Some of its characters are damaged, and are shown as \uFFFD."));
         }
         int start = bytes.lastIndexOf(
                         '\n',
@@ -116,8 +120,8 @@ final class PlainText {
         return encoding(sample)
                 .map(charset -> Map.entry(charset, new String(file, charset)))
                 .filter(read -> read.getValue().indexOf(0xFFFD) < 0)
-                .map(read -> Document.of(
-                        Document.pagesOf(read.getValue()),
+                .map(read -> document(
+                        read.getValue(),
                         chosen,
                         List.of("It is not in UTF-8, and was read as " + read.getKey()
                                 + ". If letters look wrong, save it as UTF-8.")))

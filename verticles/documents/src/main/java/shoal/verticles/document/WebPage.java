@@ -1,12 +1,15 @@
 package shoal.verticles.document;
 
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jsoup.Jsoup;
 import org.jsoup.nodes.Element;
 import org.jsoup.nodes.Node;
@@ -28,10 +31,17 @@ final class WebPage {
     private static final Map<String, String> LIST_TYPES =
             Map.of("a", "lowerLetter", "A", "upperLetter", "i", "lowerRoman", "I", "upperRoman");
 
+    /** A longer cell of a layout is a column of prose. */
+    private static final int MAX_VALUE = 200;
+
+    /** A line of a table or a quotation, or a heading. */
+    private static final Pattern STRUCTURE = Pattern.compile("(?m)^[|>] |" + LINE + "#");
+
     private final Omissions omissions;
     private String font = "";
     private boolean keepsSpace;
     private int listDepth;
+    private int tableDepth;
 
     private WebPage(Omissions omissions) {
         this.omissions = omissions;
@@ -87,8 +97,7 @@ final class WebPage {
                     : shown.replaceAll("[\\s\\x1c\\x1d\u00a0]+", " ");
         }
         if (!(node instanceof Element element)
-                || element.hasAttr("hidden") && !element.attr("hidden").equals("until-found")
-                || HIDDEN.matcher(element.attr("style")).find()
+                || isHidden(element)
                 || element.hasClass("katex-html")) { // KaTeX holds each formula as MathML too.
             return "";
         }
@@ -112,6 +121,8 @@ final class WebPage {
             case "sup" -> Notation.raised(inside(element));
             case "sub" -> Notation.lowered(inside(element));
             case "s", "del", "strike" -> Notation.struck(inside(element));
+            case "q" -> "“" + inside(element) + "”";
+            case "blockquote" -> quoted(element);
             case "rt" -> "(" + inside(element) + ")";
             case "pre", "textarea" -> preformatted(element);
             case "ol", "ul" -> list(element);
@@ -137,6 +148,14 @@ final class WebPage {
     private static boolean isOrnament(Element picture) {
         return picture.hasAttr("alt") && picture.attr("alt").isBlank()
                 || picture.attr("width").matches("[01]");
+    }
+
+    /** As in plain mail, so that one person's words do not pass for another's. */
+    private String quoted(Element element) {
+        String text = collapsed(inside(element));
+        return text.isEmpty()
+                ? ""
+                : "\n> " + text.replace("\n", "\n> ").replace(String.valueOf(LINE), LINE + ">" + SPACE) + "\n";
     }
 
     private String preformatted(Element element) {
@@ -185,31 +204,51 @@ final class WebPage {
     }
 
     private String table(Element element) {
-        // Mails and old pages lay themselves out with tables.
-        if (element.attr("role").equals("presentation")
-                || element.select("table").size() > 1) {
-            return "\n" + inside(element) + "\n";
-        }
+        List<Element> rows = element.children().stream()
+                .flatMap(child -> child.nameIs("tr") ? Stream.of(child) : child.children().stream())
+                .filter(row -> row.nameIs("tr")
+                        && !isHidden(row)
+                        && !(row.parent() instanceof Element group && isHidden(group)))
+                .toList();
+        // Mails and old pages lay themselves out with tables. Only those of their rows that hold short values are data.
+        boolean isLayout = element.attr("role").equals("presentation")
+                || rows.stream().noneMatch(row -> row.children().stream().anyMatch(cell -> cell.nameIs("th")))
+                        && (element.selectFirst("> * table") != null
+                                || tableDepth > 0 && rows.stream().allMatch(row -> row.childrenSize() <= 1));
         var table = new Table();
-        var text = new StringBuilder(element.select("caption").text()).append('\n');
+        var text = new StringBuilder(element.select("> caption").text()).append('\n');
         var covered = new HashMap<Integer, Span>();
         int index = 0;
-        for (Element row : element.select("tr:not([hidden])")) {
-            if (HIDDEN.matcher(row.attr("style")).find()) {
-                continue;
-            }
+        tableDepth++;
+        for (Element row : rows) {
+            List<String> values = new ArrayList<>();
             for (Element cell : row.children()) {
                 cover(table, covered, index);
                 if (cell.nameIs("td") || cell.nameIs("th")) {
                     var span = new Span(number(cell, "colspan", 1), index + number(cell, "rowspan", 1));
                     covered.put(table.column(), span);
-                    table.cell(collapsed(text(cell)).replace(SPACE, ' ').replace(LINE, '\n'), span.columns());
+                    values.add(collapsed(text(cell)));
+                    table.cell(values.getLast().replace(SPACE, ' ').replace(LINE, '\n'), span.columns());
                 }
             }
             cover(table, covered, index++);
-            text.append(table.endRow());
+            String line = table.endRow();
+            text.append(!isLayout || areValues(values) ? line : String.join("\n", values) + "\n");
         }
+        tableDepth--;
         return "\n" + text;
+    }
+
+    private static boolean areValues(List<String> cells) {
+        return cells.stream().filter(cell -> !cell.isEmpty()).count() > 1
+                && cells.stream()
+                        .allMatch(cell -> cell.length() <= MAX_VALUE
+                                && !STRUCTURE.matcher(cell).find());
+    }
+
+    private static boolean isHidden(Element element) {
+        return element.hasAttr("hidden") && !element.attr("hidden").equals("until-found")
+                || HIDDEN.matcher(element.attr("style")).find();
     }
 
     private record Span(int columns, int endRow) {}

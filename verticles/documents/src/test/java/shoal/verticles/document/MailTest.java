@@ -75,4 +75,60 @@ final class MailTest {
     void textThatOnlyLooksLikeMailStaysAsItIs(String text) throws Exception {
         assertEquals(text, read(text).text());
     }
+
+    @Test
+    void anInvitationHasItsTimeAndRoom() throws Exception {
+        assertEquals("""
+                From: ann
+
+                Come.
+
+                [Calendar invitation]
+                Method: REQUEST
+                Start: 2027-02-19 13:30 (Europe/Berlin)
+                End: 2027-02-19 14:30 UTC
+                Location: Heron, 2nd floor""", read("""
+                From: ann
+                Content-Type: multipart/alternative; boundary=A
+
+                --A
+
+                Come.
+                --A
+                Content-Type: text/calendar
+
+                BEGIN:VCALENDAR
+                METHOD:REQUEST
+                BEGIN:VTIMEZONE
+                DTSTART:16010101T030000
+                END:VTIMEZONE
+                BEGIN:VEVENT
+                UID:1
+                DTSTART;TZID=Europe/Berlin:20270219T133000
+                DTEND:20270219T143000Z
+                LOCATION:Heron\\, 2nd fl
+                 oor
+                END:VEVENT
+                END:VCALENDAR
+                --A--
+                """).text());
+    }
+
+    @Test
+    void quotationsAreMarkedAndTablesInALayoutKeepTheirColumns() throws Exception {
+        assertEquals("""
+                From: ben
+
+                > > The roof?
+                > I pay.
+                Good.
+                | Tea | | 3 |
+                | Jam | 2 | |""", read("""
+                From: ben
+                Content-Type: text/html
+
+                <table><tr><td><blockquote><blockquote>The roof?</blockquote>I pay.</blockquote>Good.<td>
+                <table role=presentation><tr><td>Tea<td><td><table><tr><td>3</table><tr><td>Jam<td>2<td></table></table>
+                """).text());
+    }
 }

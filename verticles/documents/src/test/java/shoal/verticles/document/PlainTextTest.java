@@ -40,4 +40,12 @@ final class PlainTextTest {
             assertTrue(Document.pagesOf(text).stream().allMatch(StandardCharsets.UTF_8.newEncoder()::canEncode));
         }
     }
+
+    @Test
+    void longRunsOfLettersThatAreNoFileStay() {
+        String gene = ">gene\n" + ("ACGT".repeat(20) + "\n").repeat(50) + "src=\"data:image/gif;base64,R0lGODlh\"";
+        assertEquals(
+                gene,
+                PlainText.of(gene.getBytes(StandardCharsets.UTF_8), Pages.ALL).text());
+    }
 }
