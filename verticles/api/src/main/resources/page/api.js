@@ -243,5 +243,7 @@ export async function* events(path, signal, body, onState, patience = 0, onBeat)
  */
 function stateOf(text) {
   const [, read, all] = text.replaceAll(",", "").match(/(\d+) of (\d+) tokens/) ?? [];
-  return read ? { kind: "reading_prompt", text, count: (100 * Number(read)) / Number(all) } : { kind: "recovering", text };
+  return read
+    ? { kind: "reading_prompt", text, count: (100 * Number(read)) / Number(all) }
+    : { kind: "recovering", text };
 }

@@ -5,7 +5,6 @@ import { button, byId, element, icon, iconButton } from "./dom.js";
 import { counted, dotted } from "./format.js";
 import { tooLong } from "./gauge.js";
 
-
 /** @import { Reading } from "./documents.js" */
 
 /** @typedef {{name: string, text?: string, pages?: string, picture?: string}} Attachment `pages` says which its text has, and a picture is a data: address */
@@ -51,9 +50,12 @@ export class Attachments {
     return this.#reading.size > 0;
   }
 
-  clear() {
+  /** @param {Attachment[]} files */
+  replace(files) {
     refusals.replaceChildren();
-    this.#set([]);
+    for (const stop of this.#reading.values()) stop.abort();
+    this.#reading.clear();
+    this.#set(files);
   }
 
   /**

@@ -19,6 +19,7 @@ export function exportOne(conversation) {
     ...(message.files ?? []).map(({ picture }) => picture && `![](${picture})`),
     conversations.fullText(message),
   ]);
+  if (conversation.instructions) parts.unshift("## Instructions", conversation.instructions);
   download(`${title}.md`, "text/markdown", `# ${title}\n\n${parts.filter(Boolean).join("\n\n")}\n`);
 }
 
@@ -60,6 +61,7 @@ export async function importAll(file) {
     if (namesake && contains(tree, treeOf(namesake.messages))) {
       each.title = namesake.title || each.title;
       each.model ??= namesake.model;
+      each.instructions ??= namesake.instructions;
       each.changed = Math.max(namesake.changed + 1, each.changed);
     } else if (namesake) {
       // One that has gone another way here was given a new id when it was first imported.
@@ -119,6 +121,8 @@ const CONVERSATION = {
   "changed?": "number",
   "title?": "string",
   "model?": "string",
+  "instructions?": "string",
+  "thinks?": "boolean",
   messages: [MESSAGE],
 };
 

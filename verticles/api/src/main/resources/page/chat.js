@@ -2,9 +2,11 @@
 
 import { Answer, answerIn, answerNews, follow, keep } from "./answers.js";
 import { Attachments, preview } from "./attachments.js";
+import { fold, followOptions, showOptions, withOptions } from "./chat-options.js";
 import * as conversations from "./conversations.js";
 import { showsDetails } from "./details.js";
 import { button, byId, copyButton, element, iconButton, showIcon, update } from "./dom.js";
+import { draftOf, keepDraft } from "./drafts.js";
 import { dotted, sentence, waited } from "./format.js";
 import { showGauge, tooLong } from "./gauge.js";
 import { keptModel } from "./kept-model.js";
@@ -29,6 +31,7 @@ const touch = matchMedia("(pointer: coarse)");
 
 /** The model may be computing on this machine, so drawing takes at most this share of the time. */
 const DRAWING_SHARE = 0.1;
+const ONLY_THOUGHT = "The model ended while it was thinking, and wrote no answer.";
 const UNSEEN = "This conversation is long, so the model no longer sees the messages above.";
 
 export class Chat {
@@ -61,7 +64,15 @@ export class Chat {
       event.preventDefault();
       this.#send();
     });
-    prompt.addEventListener("input", () => this.#showComposer());
+    prompt.value ||= draftOf(this.conversation).text;
+    prompt.addEventListener("input", () => {
+      this.#keepDraft();
+      this.#showComposer();
+    });
+    followOptions((change) => {
+      this.#change(change);
+      this.#showComposer();
+    });
     addEventListener(
       "keydown",
       ({ key }) => key === "Escape" && !document.querySelector("dialog[open]") && this.stop(),
@@ -86,10 +97,18 @@ export class Chat {
   }
 
   set model(id) {
+    if (conversations.find(this.conversation.id)) this.#change({ model: id });
+  }
+
+  /** @param {Partial<Conversation>} change does not move the conversation to the top of the list */
+  #change(change) {
     const stored = conversations.find(this.conversation.id);
-    if (!stored) return;
-    this.conversation.model = id;
-    conversations.keep({ ...stored, model: id }, stored.changed + 1);
+    Object.assign(this.conversation, change);
+    if (stored) conversations.keep({ ...stored, ...change }, stored.changed + 1);
+  }
+
+  #keepDraft() {
+    keepDraft(this.conversation, prompt.value, this.#attachments.files);
   }
 
   /** Shows the open conversation as it is stored now. */
@@ -97,13 +116,22 @@ export class Chat {
     const stored = conversations.find(this.conversation.id);
     if (this.#running || JSON.stringify(stored?.messages ?? []) === JSON.stringify(this.conversation.messages)) {
       Object.assign(this.conversation, { title: stored?.title, model: stored?.model });
+      if (stored) Object.assign(this.conversation, { instructions: stored.instructions, thinks: stored.thinks });
     } else this.open(stored ?? conversations.create());
   }
 
   /** @param {Conversation} conversation */
   open(conversation) {
     follow(conversation);
+    const isOther = conversation.id !== this.conversation.id;
+    if (isOther) this.#keepDraft();
     this.conversation = answerIn(conversation.id)?.conversation ?? conversation;
+    if (isOther) {
+      const { text, attached } = draftOf(conversation);
+      prompt.value = text;
+      this.#attachments.replace(attached);
+      fold(true);
+    }
     list.replaceChildren();
     this.#showAll();
     this.#onOpen();
@@ -128,6 +156,7 @@ export class Chat {
       ...(warning ? [element("p", {}, warning)] : []),
       ...(this.#hasUnseenPicture ? [offerOfVision()] : []),
     ]);
+    showOptions(this.conversation, model);
     list.classList.toggle("writing", Boolean(this.#running));
     list.classList.toggle("cannot-ask", !model || Boolean(this.#running));
     showGauge([...this.conversation.messages, this.#draft()], this.#settings()?.window);
@@ -147,18 +176,23 @@ export class Chat {
   #send() {
     if (this.#running || !(prompt.value.trim() || this.#attachments.files.length) || !this.#settings()) return;
     if (this.#attachments.isReading || this.#hasUnseenPicture) return;
+    keepDraft(this.conversation, "", []);
     this.conversation.messages.push(this.#draft(), blank());
     prompt.value = "";
-    this.#attachments.clear();
+    this.#attachments.replace([]);
+    fold(true);
     this.#answer();
   }
 
-  /** Writes the last message, going on from its text. */
-  #answer() {
+  /**
+   * Writes the last message, going on from its text.
+   * @param {Partial<Settings>} [once] for this answer alone
+   */
+  #answer(once) {
     const settings = this.#settings();
     // A model that stands in on this device does not become the conversation's.
     if (settings && !isAlone) this.conversation.model = settings.model.id;
-    if (settings) new Answer(this.conversation, settings).start();
+    if (settings) new Answer(this.conversation, { ...withOptions(settings, this.conversation), ...once }).start();
     else keep(this.conversation);
     this.#showAll();
   }
@@ -283,10 +317,21 @@ export class Chat {
     if (busy)
       update(footer, [
         element("small", {}, whyWaiting(busy, model)),
+        ...(busy.settings.thinking ? [] : this.#offerToAnswer(message)),
         ...offerOfDevice(busy),
         ...this.#offerOfModel(index, model?.wait?.alternative),
       ]);
     else footer.replaceChildren(...this.#footer(index, last, edit));
+  }
+
+  /** @param {Message} message the last one, whose thought is then closed where it stands */
+  #offerToAnswer(message) {
+    const answerNow = () => {
+      this.stop();
+      Object.assign(message, { complete: false, note: undefined, error: undefined, tokens: undefined });
+      this.#answer({ thinking: "ends" });
+    };
+    return message.thought && !message.content ? [button("Answer now", answerNow)] : [];
   }
 
   /**
@@ -319,10 +364,12 @@ export class Chat {
       this.#answer();
     };
     if (error) yield element("p", { class: "error" }, error);
+    else if (complete && message.thought && !content) yield element("p", { class: "error" }, ONLY_THOUGHT);
     yield* this.#arrows(index);
     if (content) yield* [copyButton(content), edit];
     if (last) yield iconButton("retry", "Retry", () => this.#replace(index, blank()), { class: "asks" });
     if (last && !complete) yield button("Continue", goOn, { class: "asks" });
+    if (last) yield* this.#offerToAnswer(message);
     if (last && error) yield* this.#offerOfModel(index, message.alternative);
     const writer = model && content && label(model);
     const told = note ?? (error || complete ? "" : "Stopped");
@@ -338,7 +385,12 @@ const blank = () => ({ role: "assistant", content: "" });
 function offerOfVision() {
   const seeing = models.find((each) => sees(each) && each.ready) ?? models.find(sees);
   return seeing
-    ? element("p", {}, "This model takes no pictures. ", button(`Use ${label(seeing.id)}`, () => choose(seeing.id)))
+    ? element(
+        "p",
+        {},
+        "This model takes no pictures. ",
+        button(`Use ${label(seeing.id)}`, () => choose(seeing.id)),
+      )
     : element("p", {}, "This model takes no pictures, and no other here does. Remove the picture to send the text.");
 }
 

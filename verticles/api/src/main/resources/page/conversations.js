@@ -21,7 +21,7 @@ import { load, namesFrom, save } from "./storage.js";
  * @property {{messages: Message[]}[]} [versions] the others of this message, each with what followed it
  * @property {number} [version] its own place among them
  *
- * @typedef {{id: string, changed: number, title?: string, model?: string, messages: Message[]}} Conversation its model writes the next answer
+ * @typedef {{id: string, changed: number, title?: string, model?: string, instructions?: string, thinks?: boolean, messages: Message[]}} Conversation its model writes the next answer
  */
 
 const PREFIX = "chat-";

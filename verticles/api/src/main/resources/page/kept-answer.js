@@ -2,7 +2,7 @@
 
 import { ask, events, insist, Refusal } from "./api.js";
 import { counted, dotted, rounded } from "./format.js";
-import { answered, chats, PROMPT_SHARE, promptFields } from "./prompt.js";
+import { answered, chats, PROMPT_SHARE, promptFields, thinkingFields } from "./prompt.js";
 import { mostRepeats } from "./repeats.js";
 import { namesFrom, save } from "./storage.js";
 
@@ -77,6 +77,7 @@ export const bySwarm = (answer, signal) =>
       model: settings.model.id,
       ...promptFields(history, reply, settings),
       ...settings.sampling,
+      ...thinkingFields(settings),
       // With num_ctx beside it, the limit refuses no question that is longer by itself.
       ...(most > 0 && history.length > 1 && chats(settings.model) && { truncate_prompt_tokens: most, num_ctx: most }),
       seed: Math.floor(Math.random() * 2 ** 48),

@@ -10,7 +10,7 @@ import { me } from "./person.js";
 /**
  * @import { Disk, Stored } from "./models.js"
  * @typedef {{name: string, size: number, licence: string, fits?: boolean, fit?: string, speed?: string, embeds?: boolean, capabilities?: string[]}} Offer
- * @typedef {{name: string, size: number, purpose: string, good_for: string, facts: string, abler?: ?Pick}} Pick
+ * @typedef {{name: string, size: number, purpose: string, good_for: string, facts: string, abler?: ?Pick, sooner?: ?Pick, download?: string}} Pick
  * @typedef {{status?: string, completed?: number, total?: number}} Progress
  */
 
@@ -106,11 +106,13 @@ export class Library {
   }
 
   /** @param {Pick} pick */
-  #recommendation({ name, purpose, good_for, facts, abler }) {
+  #recommendation({ name, purpose, good_for, facts, abler, sooner, download }) {
     const choice = this.#choice(name, `${purpose}: ${name}`);
     choice.append(element("small", {}, good_for), element("small", {}, facts));
     const slower = abler ? this.#choice(abler.name, `Slower, but better: ${abler.name}`) : "";
-    return element("li", {}, choice, slower);
+    if (sooner) choice.append(element("small", {}, download ?? ""));
+    const smaller = sooner ? this.#choice(sooner.name, `To start sooner: ${sooner.name}`) : "";
+    return element("li", {}, choice, smaller, slower);
   }
 
   /** @param {Offer} offer */

@@ -138,7 +138,8 @@ function showChosenModel() {
   offerModel(model);
   showKeeping();
   // A feed stays with the coordinator that it began with, so it misses one that has started since.
-  const isStale = store && model && model.state !== NOT_LOADED && fileInFeed !== undefined && fileInFeed !== model.loadedFile;
+  const isStale =
+    store && model && model.state !== NOT_LOADED && fileInFeed !== undefined && fileInFeed !== model.loadedFile;
   if ((model?.id ?? "") === followed && !isStale) return;
   fileInFeed = undefined;
   followed = model?.id ?? "";

@@ -41,6 +41,8 @@ export function markdown(text) {
     RETURN_DOM_FRAGMENT: true,
   });
   for (const paragraph of made.querySelectorAll("p")) paragraph.dir = "auto";
+  // A wide table scrolls, which a keyboard can only do where it has the focus.
+  for (const table of made.querySelectorAll("table")) table.tabIndex = 0;
   for (const link of made.querySelectorAll("a")) {
     Object.assign(link, { target: "_blank", rel: "noreferrer" });
     link.textContent ||= link.href;

@@ -5,7 +5,7 @@ import { fullText } from "./conversations.js";
 /**
  * @import { Message } from "./conversations.js"
  * @import { Model } from "./models.js"
- * @typedef {{model: Model, system: string, sampling: Record<string, number>, window: number}} Settings the window is the tokens that the model sees; 0 if that is not known
+ * @typedef {{model: Model, system: string, sampling: Record<string, number>, window: number, thinking?: "off" | "ends"}} Settings the window is the tokens that the model sees; 0 if that is not known
  */
 
 /** A long conversation leaves the rest of the window to the answer. */
@@ -19,6 +19,12 @@ export const sees = (model) => Boolean(model?.capabilities.includes("vision"));
 
 /** @param {Model} [model] */
 export const thinks = (model) => Boolean(model?.capabilities.includes("thinking"));
+
+/** @param {Settings} settings a budget of 0 also stops a model whose template has no switch */
+export const thinkingFields = ({ thinking }) => ({
+  ...(thinking && { thinking_token_budget: 0 }),
+  ...(thinking === "off" && { reasoning_effort: "none" }),
+});
 
 /** @param {Message[]} history a question without an answer is left out: it may be the one that was too long */
 export const answered = (history) =>

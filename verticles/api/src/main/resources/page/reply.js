@@ -76,7 +76,8 @@ async function byPeers(answer) {
     model,
     sampling: { temperature },
   } = settings;
-  if (history.some((message) => pictures(message, model).length)) return; // Peers take only text.
+  // Peers take only text, and think as they like.
+  if (settings.thinking || history.some((message) => pictures(message, model).length)) return;
   const fields = /** @type {Partial<import("./peer/index.js").GenerationRequest>} */ (
     promptFields(history, reply, settings)
   );
@@ -123,7 +124,7 @@ async function onDevice(answer) {
     history,
     reply,
     signal,
-    settings: { system, sampling },
+    settings: { system, sampling, thinking },
   } = answer;
   const model = /** @type {Model} */ (keptModel());
   const begun = reply.content;
@@ -141,7 +142,8 @@ async function onDevice(answer) {
   const start = { ...reply, thought: undefined };
   const body = {
     ...promptFields(history.slice(reply.unseen), start, { model, system: system || (copy?.system ?? "") }),
-    ...(begun && { add_generation_prompt: false, chat_template_kwargs: { enable_thinking: false } }),
+    ...(begun && { add_generation_prompt: false }),
+    ...((begun || thinking) && { chat_template_kwargs: { enable_thinking: false } }),
     ...sampling,
   };
   const noteFreeze = () => Object.assign(reply, { note: `${who} The system paused this tab meanwhile.` });

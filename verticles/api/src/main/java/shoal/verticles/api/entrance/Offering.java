@@ -131,7 +131,7 @@ record Offering(
                     + " and does not answer for the swarm's name. Free that port, and restart Shoal.";
         }
         return facts.people() != null && facts.people().maySeeText() && lan.isAnnounced() && !hasCertificate()
-                ? "This machine has no certificate for HTTPS yet. It gets one once a person is added (shoal people add NAME), here or at an administrator's machine that runs."
+                ? "This machine has no certificate for HTTPS yet. It gets one as soon as it reaches the machine of the owner or of an administrator."
                 : null;
     }
 
