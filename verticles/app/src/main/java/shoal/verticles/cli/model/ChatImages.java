@@ -1,6 +1,5 @@
 package shoal.verticles.cli.model;
 
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -8,9 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelFile;
@@ -24,7 +21,6 @@ import shoal.bridge.vision.PictureInput;
 import shoal.bridge.vision.PicturePrompt;
 import shoal.bridge.vision.Projector;
 import shoal.bridge.vision.ProjectorConfig;
-import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.environment.Environment;
@@ -106,19 +102,6 @@ final class ChatImages {
         } catch (MalformedException refused) {
             throw attached.named(refused);
         }
-    }
-
-    /** A file that is dragged into a terminal comes in quotes, with escaped blanks, or as a URL. */
-    static Optional<Path> find(Environment environment, String typed) {
-        String bare = typed.replaceFirst("^[\"'‘“](.*)[\"'’”]$", "$1");
-        return Stream.of(
-                        typed,
-                        bare,
-                        bare.replaceAll("\\\\(.)", "$1"),
-                        LinkText.decode(bare.replaceFirst("^file://(/(?=\\w:))?", "")))
-                .filter(form -> new File(environment.home().expand(form)).isFile())
-                .findFirst()
-                .map(environment::path);
     }
 
     /** Puts the images that were added since the last message before this one. */

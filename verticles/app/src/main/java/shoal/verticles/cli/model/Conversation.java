@@ -1,13 +1,13 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.jinja.TemplateException;
+import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.ModelApiClient;
@@ -193,24 +193,21 @@ abstract class Conversation {
 
     /** Returns how many it has added. */
     private int addNamed(String text) throws IOException, InterruptedException {
-        List<Path> named = NamedFiles.in(environment, text);
-        if (named.isEmpty()
-                && NamedFiles.meantIn(text).orElse(null) instanceof String missing
-                && (!NamedFiles.isOfPicture(missing) || sees())) {
-            tell(
-                    environment,
-                    "(" + missing + " is no file, so the model gets no "
-                            + (NamedFiles.isOfPicture(missing) ? "picture)" : "document)"));
-        }
         int added = 0;
         try {
-            for (Path path : named) {
-                Attachment file = Attachment.of(path);
-                if (isPicture(file) && !sees()) {
-                    tell(environment, "(this model sees no pictures, so it gets only the name of " + file.name + ")");
-                } else {
-                    add(file, pages);
-                    added++;
+            for (NamedFiles.Mention mention : NamedFiles.in(environment, text)) {
+                switch (mention) {
+                    case NamedFiles.Sent sent -> added += addNamed(sent) ? 1 : 0;
+                    case NamedFiles.Held(String typed, boolean isBare) ->
+                        tell(
+                                environment,
+                                "(the model gets only the name " + typed + "; "
+                                        + (isBare ? "write ./" + typed : "use /file or <") + " to send the file)");
+                    case NamedFiles.Missing(String typed) ->
+                        tell(
+                                environment,
+                                "(" + typed + " is no file, so the model gets no "
+                                        + (NamedFiles.isOfPicture(typed) ? "picture)" : "document)"));
                 }
             }
         } catch (IOException | RuntimeException failure) {
@@ -218,6 +215,28 @@ abstract class Conversation {
             throw failure;
         }
         return added;
+    }
+
+    private boolean addNamed(NamedFiles.Sent named) throws IOException, InterruptedException {
+        try {
+            Attachment file = Attachment.of(named.file());
+            if (isPicture(file) && !sees()) {
+                tell(environment, "(this model sees no pictures, so it gets only the name of " + file.name + ")");
+                return false;
+            }
+            add(file, pages);
+            return true;
+        } catch (IOException | MalformedException unreadable) {
+            if (named.isDocument()) {
+                throw unreadable;
+            }
+            // People ask how to run a program or to unpack an archive.
+            tell(
+                    environment,
+                    "(the model gets only the name of " + named.file().getFileName()
+                            + ", which is no text that it could read)");
+            return false;
+        }
     }
 
     /** A web page that was saved under a picture's name is refused as a picture. */
