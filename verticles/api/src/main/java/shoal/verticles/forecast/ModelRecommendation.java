@@ -13,13 +13,15 @@ import tools.jackson.databind.node.ObjectNode;
  *
  * @param context the longest request that the machines would hold
  * @param abler the choice of somebody who would rather wait for a better answer
+ * @param sooner one that is downloaded within minutes, if this one is not
  */
 public record ModelRecommendation(
         String purpose,
         ModelCatalogue.Candidate model,
         PlacementForecast forecast,
         int context,
-        @Nullable ModelRecommendation abler) {
+        @Nullable ModelRecommendation abler,
+        @Nullable ModelRecommendation sooner) {
     /** In tokens a second: about as fast as people read. */
     private static final double BEARABLE = 5;
 
@@ -28,6 +30,11 @@ public record ModelRecommendation(
 
     /** On two cores, prompts are prefilled 3.3 to 4.7 times as fast as answers are written. More cores and GPUs prefill faster still. */
     private static final double PREFILL_OVER_DECODE = 3.5;
+
+    /** The line's speed is not known before a download, so times are told for a common one. */
+    private static final int LINE_MBITS = 100;
+
+    private static final int FEW_MINUTES = 5;
 
     /** @param leastContext below which a model is of no use for the purpose */
     private record Purpose(String key, String title, int wantedContext, int leastContext) {}
@@ -57,6 +64,7 @@ public record ModelRecommendation(
                         each,
                         swarm.forecast(ModelRequirements.of(each.entry())),
                         swarm.longestContext(each.entry()),
+                        null,
                         null))
                 .filter(pick -> pick.forecast.fits() && pick.context >= purpose.leastContext)
                 .toList();
@@ -69,7 +77,13 @@ public record ModelRecommendation(
                         pick.context,
                         ablest(fitting, purpose, TOLERABLE)
                                 .filter(other -> !other.equals(pick))
-                                .orElse(null)));
+                                .orElse(null),
+                        purpose == PURPOSES.getFirst() && pick.minutes() > FEW_MINUTES
+                                ? fitting.stream()
+                                        .filter(other -> other.minutes() <= FEW_MINUTES)
+                                        .findFirst()
+                                        .orElse(null)
+                                : null));
     }
 
     private static Optional<ModelRecommendation> ablest(
@@ -88,6 +102,14 @@ public record ModelRecommendation(
         return forecast.tokensPerSecond();
     }
 
+    private long minutes() {
+        return Math.ceilDiv(model.entry().size() * 8, LINE_MBITS * 60_000_000L);
+    }
+
+    private String download() {
+        return minutes() + " min to download at " + LINE_MBITS + " Mbit/s";
+    }
+
     private String facts() {
         return ByteSize.text(model.entry().size()) + ", context "
                 + (context < 1024 ? String.valueOf(context) : context / 1024 + "k")
@@ -100,6 +122,11 @@ public record ModelRecommendation(
     /** For a terminal. */
     public String text() {
         return purpose + ": " + name() + "\n  " + model.goodFor() + "\n  " + facts()
+                + (purpose.equals(PURPOSES.getFirst().title) ? "\n  It takes " + download() + "." : "")
+                + (sooner == null
+                        ? ""
+                        : "\n  To start sooner: " + sooner.name() + " ("
+                                + ByteSize.text(sooner.model.entry().size()) + ", " + sooner.minutes() + " min)")
                 + (abler == null
                         ? ""
                         : "\n  Slower, but better: " + abler.name() + " ("
@@ -114,6 +141,8 @@ public record ModelRecommendation(
                 .put("longest_context", context)
                 .put("prompt_tokens_per_second", Math.round(PREFILL_OVER_DECODE * writing()))
                 .put("facts", facts())
+                .put("download", download())
+                .set("sooner", sooner == null ? null : sooner.toJson())
                 .set("abler", abler == null ? null : abler.toJson());
     }
 }

@@ -33,7 +33,7 @@ final class StoreText {
             }
         }
         fromWeb.forEach(left -> rows.add(List.of(left.name(), amount(left.heldBytes(), left.size()), "unfinished")));
-        return (rows.size() == 1 ? "" : Columns.within(size.columns(), List.of(0), rows) + "\n\n")
+        return (rows.size() == 1 ? "" : Columns.shortening(size, List.of(0), rows) + "\n\n")
                 + size.wrap(ErrorLine.printable(
                                 rows.size() == 1
                                         ? "There are no files in " + root + "."
@@ -44,8 +44,8 @@ final class StoreText {
     static String ofOthers(List<ExternalModel> models, TerminalSize size) {
         var rows = new ArrayList<List<String>>(List.of(List.of("IN OTHER PROGRAMS", "SIZE", "PROGRAM")));
         models.forEach(model -> rows.add(List.of(model.name(), ByteSize.text(model.size()), model.program())));
-        // These names are for typing, so none is cut short.
-        return models.isEmpty() ? "Other programs have no models here." : size.wrap(Columns.of(rows));
+
+        return models.isEmpty() ? "Other programs have no models here." : Columns.of(size, rows);
     }
 
     /** @param whole negative if it is not known */

@@ -11,6 +11,7 @@ import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 
@@ -46,7 +47,7 @@ public final class ListCommand extends ModelsCommand {
                     disks.isEmpty() ? "" : disks.getFirst()));
             disks.stream().skip(1).forEach(disk -> rows.add(List.of("", "", disk)));
         }
-        environment.println(Columns.of(rows));
+        environment.println(Columns.of(TerminalSize.now(environment), rows));
         Stream<String> sources = all.stream()
                 .flatMap(model -> model.findValues("source_bytes").stream())
                 .filter(bytes -> bytes.asLong(0) > 0)

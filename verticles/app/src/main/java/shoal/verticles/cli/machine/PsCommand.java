@@ -120,7 +120,7 @@ public final class PsCommand extends ModelsCommand {
                                 ErrorLine.printable(model.path("reason").asString() + ".")));
             }
         }
-        return Columns.of(rows) + reasons;
+        return Columns.of(screen, rows) + reasons;
     }
 
     private static String state(JsonNode model) {

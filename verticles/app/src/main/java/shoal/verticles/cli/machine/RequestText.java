@@ -40,7 +40,7 @@ final class RequestText {
         // The heading, the line of the omitted requests and an empty one take three.
         RequestList shown = all.within(
                 Math.max(LEAST_ROWS, room.rows() - 3 - (int) notes.lines().count()));
-        return Columns.within(room.columns(), NAMES, table(shown)) + "\n\n" + notes;
+        return Columns.shortening(room, NAMES, table(shown)) + "\n\n" + notes;
     }
 
     private static List<List<String>> table(RequestList shown) {

@@ -9,6 +9,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -52,11 +53,13 @@ public final class ShowCommand extends ModelsCommand {
         environment.println(
                 json
                         ? shown.toString()
-                        : part == null ? table(shown) : shown.path(part).asString(""));
+                        : part == null
+                                ? table(shown, TerminalSize.now(environment))
+                                : shown.path(part).asString(""));
     }
 
     /** @param shown the answer of {@code /api/show}, perhaps with the fields of the model's entry */
-    public static String table(JsonNode shown) {
+    public static String table(JsonNode shown, TerminalSize screen) {
         String family = shown.at("/details/family").asString();
         var rows = new ArrayList<List<String>>();
         BiConsumer<String, String> add = (title, text) -> {
@@ -83,6 +86,6 @@ public final class ShowCommand extends ModelsCommand {
         add.accept("system", shown.path("system").asString(""));
         add.accept("on disk", String.join("\n", ListCommand.disks(shown)));
         add.accept("state", shown.has("state") ? ListCommand.trouble(shown) : "");
-        return Columns.of(rows);
+        return Columns.of(screen, rows);
     }
 }

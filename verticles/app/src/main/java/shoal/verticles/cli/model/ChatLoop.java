@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.cli.machine.ShowCommand;
 import shoal.verticles.config.Suggestion;
@@ -190,10 +191,10 @@ final class ChatLoop {
 
     private void attach(ChatEntry entry) throws IOException, InterruptedException {
         String text = entry.text();
-        String path = ChatImages.find(environment, text).isPresent()
+        String path = NamedFiles.find(environment, text).isPresent()
                 ? text
                 : text.replaceFirst("\\s\\d[-–\\d,\\s]*$", "").strip();
-        Path file = ChatImages.find(environment, path)
+        Path file = NamedFiles.find(environment, path)
                 .orElseThrow(() -> new IOException((text.isEmpty() ? "no file is named" : text + " is no file")
                         + "; write " + entry.command() + " FILE, and your question in the next line"));
         conversation.add(Attachment.of(file), new Pages(text.substring(path.length())));
@@ -287,7 +288,7 @@ final class ChatLoop {
 
     private String show(String what) throws IOException, InterruptedException {
         return switch (what) {
-            case "info" -> ShowCommand.table(conversation.describe());
+            case "info" -> ShowCommand.table(conversation.describe(), TerminalSize.now(environment));
             case "system" -> settings.system != null ? settings.system : ofModel(what, "system prompt");
             case "template", "modelfile" -> ofModel(what, what);
             case "parameters" ->

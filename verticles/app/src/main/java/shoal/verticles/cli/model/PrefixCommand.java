@@ -24,7 +24,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import shoal.codec.prefix.PrefixHeader;
-import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.environment.Environment;
@@ -120,7 +121,7 @@ public final class PrefixCommand implements Runnable {
             description = "List made prefixes, and those that nodes have kept.",
             mixinStandardHelpOptions = true)
     static final class Ls implements Callable<Integer> {
-        private static final String ROW = "%-32s  %-4s  %9s  %-7s  %-8s  %-5s  %15s%n";
+        private static final String ROW = "%-32s  %-4s  %9s  %-7s  %-8s  %-5s  %15s";
 
         @Mixin
         @SuppressWarnings("NullAway.Init")
@@ -138,44 +139,28 @@ public final class PrefixCommand implements Runnable {
         @Override
         public Integer call() throws IOException {
             List<PrefixStore.Entry> entries = stores.entries();
-            if (!json) {
-                environment
-                        .out()
-                        .print(
-                                entries.isEmpty()
-                                        ? "There are no prefixes. shoal prefix make writes one."
-                                                + System.lineSeparator()
-                                        : String.format(
-                                                Locale.ROOT,
-                                                ROW,
-                                                "name",
-                                                "how",
-                                                "tokens",
-                                                "layers",
-                                                "model",
-                                                "cache",
-                                                "bytes"));
-            }
+            var rows = new ArrayList<>(List.of(List.of("name", "how", "tokens", "layers", "model", "cache", "bytes")));
             for (PrefixStore.Entry entry : entries) {
                 PrefixHeader header = entry.header();
                 if (json) {
                     Map<String, Object> fields = fields(entry.path(), header, entry.size());
                     fields.put("made", entry.isMade());
                     environment.println(JsonMapper.shared().writeValueAsString(fields));
-                } else {
-                    environment
-                            .out()
-                            .printf(
-                                    Locale.ROOT,
-                                    ROW,
-                                    header.name(),
-                                    entry.isMade() ? "made" : "kept",
-                                    String.format(Locale.ROOT, "%,d", header.positions()),
-                                    header.layers(),
-                                    header.kind().model().toShortHex(),
-                                    ErrorLine.printable(header.kind().cache()),
-                                    String.format(Locale.ROOT, "%,d", entry.size()));
                 }
+                rows.add(List.of(
+                        header.name(),
+                        entry.isMade() ? "made" : "kept",
+                        String.format(Locale.ROOT, "%,d", header.positions()),
+                        header.layers().toString(),
+                        header.kind().model().toShortHex(),
+                        header.kind().cache(),
+                        String.format(Locale.ROOT, "%,d", entry.size())));
+            }
+            if (!json) {
+                environment.println(
+                        entries.isEmpty()
+                                ? "There are no prefixes. shoal prefix make writes one."
+                                : Columns.of(TerminalSize.now(environment), rows, ROW));
             }
             return CommandLine.ExitCode.OK;
         }

@@ -145,6 +145,11 @@ public final class RunCommand implements Callable<Integer> {
                                 picks.stream().map(ModelRecommendation::name))
                         .findFirst()
                         .orElse("MODEL")
+                + picks.stream()
+                        .filter(pick -> own.isEmpty())
+                        .flatMap(pick -> Stream.ofNullable(pick.sooner()))
+                        .map(pick -> "\nOr, to start within minutes: shoal run " + pick.name())
+                        .collect(Collectors.joining())
                 + "\nOne that you lack is downloaded first. shoal search finds more.");
         return CommandLine.ExitCode.USAGE;
     }

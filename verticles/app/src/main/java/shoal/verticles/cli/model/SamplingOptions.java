@@ -240,10 +240,14 @@ public final class SamplingOptions {
         }
     }
 
-    /** Names unknown keys on standard error. */
+    /** Names on standard error what is not enforced. */
     static String gbnf(Environment environment, JsonNode schema) {
         var unknown = new TreeSet<String>();
-        String gbnf = JsonSchemaGrammar.gbnf(JsonMapper.shared().treeToValue(schema, Object.class), unknown::add);
+        Object given = JsonMapper.shared().treeToValue(schema, Object.class);
+        String gbnf = JsonSchemaGrammar.gbnf(given, unknown::add);
+        JsonSchemaGrammar.notEnforced(given).stream()
+                .filter(remark -> unknown.stream().noneMatch(key -> remark.startsWith("'" + key + "'")))
+                .forEach(remark -> environment.note(ErrorLine.printable("shoal: in the JSON schema, " + remark + ".")));
         if (!unknown.isEmpty()) {
             environment.note(ErrorLine.printable("shoal: the JSON schema has unknown keys, which change nothing: '"
                     + String.join("', '", unknown) + "'. Check their spelling."));

@@ -24,6 +24,7 @@ import shoal.codec.pipeline.MemoryAccount;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
@@ -212,7 +213,7 @@ public final class ConfigCommand implements Callable<Integer> {
         environment.println(
                 json
                         ? values.toString()
-                        : Columns.of(rows)
+                        : Columns.of(TerminalSize.now(environment), rows)
                                 + "\n\nA size or a count of 0 leaves it to Shoal. Change one with: shoal config set");
     }
 

@@ -9,6 +9,7 @@ import java.util.stream.Stream;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.LastCopies;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.environment.Environment;
@@ -19,7 +20,7 @@ final class CopiesText {
     private CopiesText() {}
 
     /** A machine alone gets no table, since it has the only copy of everything. */
-    static String table(Reply.Status status, boolean sumsUp) {
+    static String table(Reply.Status status, boolean sumsUp, TerminalSize screen) {
         var rows = new ArrayList<List<String>>(List.of(List.of("MODEL", "COPIES", "SURVIVES THE LOSS OF")));
         for (Reply.Copies model : status.copies()) {
             List<String> copies = model.machines().stream()
@@ -33,7 +34,7 @@ final class CopiesText {
                     sumsUp ? MembersText.some(copies) : String.join(", ", copies),
                     survival(model, status.roster())));
         }
-        return status.copies().isEmpty() || status.roster().members().size() < 2 ? "" : Columns.of(rows);
+        return status.copies().isEmpty() || status.roster().members().size() < 2 ? "" : Columns.of(screen, rows);
     }
 
     static Stream<String> troubles(Reply.Status status) {

@@ -16,6 +16,7 @@ import shoal.codec.people.Person;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
@@ -98,16 +99,18 @@ public final class ForgetCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private static String table(List<Kept> all) {
-        return Columns.of(Stream.concat(
-                        Stream.of(List.of("SWARM", "ID", "MODELS", "PEOPLE")),
-                        all.stream()
-                                .map(each -> List.of(
-                                        each.name(),
-                                        each.id(),
-                                        String.valueOf(each.models().size()),
-                                        String.valueOf(each.people().size()))))
-                .toList());
+    private String table(List<Kept> all) {
+        return Columns.of(
+                TerminalSize.now(environment),
+                Stream.concat(
+                                Stream.of(List.of("SWARM", "ID", "MODELS", "PEOPLE")),
+                                all.stream()
+                                        .map(each -> List.of(
+                                                each.name(),
+                                                each.id(),
+                                                String.valueOf(each.models().size()),
+                                                String.valueOf(each.people().size()))))
+                        .toList());
     }
 
     private void forget(Kept kept) throws IOException {

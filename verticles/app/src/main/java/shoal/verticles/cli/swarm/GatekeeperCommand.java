@@ -1,6 +1,8 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
@@ -11,7 +13,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Bounds;
 import shoal.codec.expert.GatekeeperTraining;
-import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
@@ -80,7 +83,7 @@ public final class GatekeeperCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static String text(JsonNode told) {
+    private String text(JsonNode told) {
         int requests = told.path("requests").asInt();
         var text = new StringBuilder(
                 told.has("accuracy")
@@ -94,23 +97,21 @@ public final class GatekeeperCommand implements Callable<Integer> {
             return text
                     + "It has no clusters yet: run 'shoal gatekeeper train', or write gatekeeper.rules into its profile.\n";
         }
-        String row = "%-16s %-10s %8s %8s  %s%n";
-        text.append(String.format(
-                Locale.ROOT, "%n" + row, "cluster", "named by", "requests", "experts", "typical (layer:expert)"));
+        var rows = new ArrayList<>(
+                List.of(List.of("cluster", "named by", "requests", "experts", "typical (layer:expert)")));
         for (JsonNode cluster : told.path("clusters")) {
-            text.append(String.format(
-                    Locale.ROOT,
-                    row,
-                    ErrorLine.printable(cluster.path("name").asString()),
+            rows.add(List.of(
+                    cluster.path("name").asString(),
                     cluster.path("by").asString(),
-                    cluster.path("requests").asInt(),
-                    cluster.path("experts").asInt(),
+                    String.valueOf(cluster.path("requests").asInt()),
+                    String.valueOf(cluster.path("experts").asInt()),
                     cluster.path("typical")
                             .valueStream()
                             .limit(5)
                             .map(JsonNode::asString)
                             .collect(Collectors.joining(" "))));
         }
+        text.append("\n" + Columns.of(TerminalSize.now(environment), rows, "%-16s %-10s %8s %8s  %s") + "\n");
         return text.toString();
     }
 }

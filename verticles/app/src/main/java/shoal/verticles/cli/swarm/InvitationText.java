@@ -13,6 +13,7 @@ import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalQr;
 import shoal.verticles.cli.common.TerminalSize;
@@ -121,19 +122,17 @@ final class InvitationText {
                 .toList();
     }
 
-    static String table(ArrayNode invitations, long nowSeconds) {
+    static String table(ArrayNode invitations, long nowSeconds, TerminalSize screen) {
         if (invitations.isEmpty()) {
             return "No invitation can be used now. Make one with: shoal invite";
         }
-        Stream<String> rows = invitations.valueStream().map(row -> {
+        Stream<List<String>> rows = invitations.valueStream().map(row -> {
             String right = row.path("right").asString();
             String state = row.path("state").asString();
             Duration left = Duration.between(
                     Instant.ofEpochSecond(nowSeconds),
                     Instant.parse(row.path("expires_at").asString()));
-            return String.format(
-                    Locale.ROOT,
-                    ROW,
+            return List.of(
                     row.path("id").asString(),
                     right.equals(Right.COMPUTE.text())
                                     && !row.path("may_coordinate").asBoolean()
@@ -148,13 +147,11 @@ final class InvitationText {
                                     .map(name -> name.asString())
                                     .toList()));
         });
-        return String.join(
-                System.lineSeparator(),
-                Stream.concat(
-                                Stream.of(String.format(Locale.ROOT, ROW, "ID", "RIGHT", "USED", "STATE", "MEMBERS")),
-                                rows)
-                        .map(String::stripTrailing)
-                        .toList());
+        return Columns.of(
+                screen,
+                Stream.concat(Stream.of(List.of("ID", "RIGHT", "USED", "STATE", "MEMBERS")), rows)
+                        .toList(),
+                ROW);
     }
 
     static String span(Duration time) {

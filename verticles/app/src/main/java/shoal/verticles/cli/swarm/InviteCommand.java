@@ -23,6 +23,7 @@ import shoal.codec.member.Ledger;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Terminal;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
@@ -216,7 +217,7 @@ public final class InviteCommand implements Callable<Integer> {
     private void list(LocalSwarmRecords book) {
         long now = book.clock().instant().getEpochSecond();
         ArrayNode all = InvitationText.list(new Administrator(book).ledger(), book.roster(), now);
-        environment.println(json ? all.toString() : InvitationText.table(all, now));
+        environment.println(json ? all.toString() : InvitationText.table(all, now, TerminalSize.now(environment)));
     }
 
     /** It works while nothing runs too, so that a leaked code need not be valid for a moment after the next start. */

@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.NetworkPath;
 import tools.jackson.databind.JsonNode;
@@ -16,12 +17,14 @@ import tools.jackson.databind.JsonNode;
 final class LinksText {
     private LinksText() {}
 
-    static String table(Reply.Status status) {
+    static String table(Reply.Status status, TerminalSize screen) {
         List<List<String>> rows = rows(status);
         return rows.isEmpty()
                 ? ""
-                : Columns.of(Stream.concat(Stream.of(List.of("LINK", "WAY", "WHY")), rows.stream())
-                        .toList());
+                : Columns.of(
+                        screen,
+                        Stream.concat(Stream.of(List.of("LINK", "WAY", "WHY")), rows.stream())
+                                .toList());
     }
 
     /** The pairs that need a relay or a tunnel. */

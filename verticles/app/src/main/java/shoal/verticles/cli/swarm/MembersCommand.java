@@ -7,6 +7,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -49,7 +50,8 @@ public final class MembersCommand implements Callable<Integer> {
                                         models,
                                         status == null
                                                 ? ModelReplicationReport.remembered(found.book())
-                                                : status.copies())
+                                                : status.copies(),
+                                        TerminalSize.now(environment))
                                 + MembersText.upgrades(environment, roster));
         return CommandLine.ExitCode.OK;
     }

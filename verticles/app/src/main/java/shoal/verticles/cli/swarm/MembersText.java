@@ -25,21 +25,23 @@ final class MembersText {
                 : String.join(", ", names.subList(0, MOST_NAMED)) + " and " + (names.size() - MOST_NAMED) + " more";
     }
 
-    static String table(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {
-        return Columns.of(rows(roster, models, copies));
+    static String table(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies, TerminalSize screen) {
+        return Columns.of(screen, rows(roster, models, copies));
     }
 
     /** One row for all members that differ only in name and id. */
-    static String summary(Reply.Status status) {
+    static String summary(Reply.Status status, TerminalSize screen) {
         var alike = new LinkedHashMap<List<String>, List<String>>();
         for (List<String> row : rows(status.roster(), status.models(), status.copies())) {
             alike.computeIfAbsent(row.subList(2, row.size()), _ -> new ArrayList<>())
                     .add(row.getFirst());
         }
-        return Columns.of(alike.entrySet().stream()
-                .map(each -> Stream.concat(Stream.of(some(each.getValue())), each.getKey().stream())
-                        .toList())
-                .toList());
+        return Columns.of(
+                screen,
+                alike.entrySet().stream()
+                        .map(each -> Stream.concat(Stream.of(some(each.getValue())), each.getKey().stream())
+                                .toList())
+                        .toList());
     }
 
     private static List<List<String>> rows(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {

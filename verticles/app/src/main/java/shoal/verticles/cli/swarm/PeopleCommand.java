@@ -113,7 +113,10 @@ public final class PeopleCommand implements Callable<Integer> {
                         ? machine.give(new Order.People())
                         : PeopleAdminHandler.list(machine.book().people());
                 long now = machine.book().people().nowSeconds();
-                environment.println(json ? OrderCodec.json(all.people()) : PeopleText.table(all.people(), now));
+                environment.println(
+                        json
+                                ? OrderCodec.json(all.people())
+                                : PeopleText.table(all.people(), now, TerminalSize.now(environment)));
             }
             case ADD -> {
                 Reply.AddedPerson added = machine.give(new Order.AddPerson(name, key, device, mayManage, limit));

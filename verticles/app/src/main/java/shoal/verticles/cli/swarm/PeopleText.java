@@ -139,7 +139,7 @@ final class PeopleText {
         }
     }
 
-    static String table(List<Reply.Usage> people, long nowSeconds) {
+    static String table(List<Reply.Usage> people, long nowSeconds, TerminalSize screen) {
         if (people.isEmpty()) {
             return "Nobody has a key yet. Add a person with: shoal people add NAME";
         }
@@ -171,7 +171,7 @@ final class PeopleText {
                 rows.add(List.of("  (" + links + (links == 1 ? " open link)" : " open links)"), "", "", "", "", ""));
             }
         }
-        return Columns.of(rows);
+        return Columns.of(screen, rows);
     }
 
     private static String seen(@Nullable Long lastSeen, long nowSeconds) {

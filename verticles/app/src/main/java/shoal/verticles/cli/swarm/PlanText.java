@@ -69,7 +69,8 @@ final class PlanText {
         TerminalSize terminal = TerminalSize.now(environment);
         return terminal.wrap(ErrorLine.printable(plan.path("model").asString() + " has "
                         + plan.path("layers").asInt() + " layers."))
-                + "\n" + terminal.wrap(summary) + "\n\n" + Columns.of(rows) + "\n\n--sequences 1 plans for one answer.";
+                + "\n" + terminal.wrap(summary) + "\n\n" + Columns.of(terminal, rows)
+                + "\n\n--sequences 1 plans for one answer.";
     }
 
     /** Puts the machines' names in the place of their ids, wherever a plan has them. */
@@ -147,7 +148,7 @@ final class PlanText {
                         .map(ErrorLine::printable)
                         .map(terminal::wrap)
                         .collect(Collectors.joining("\n"))
-                + "\n\n" + Columns.of(rows) + "\n\n"
+                + "\n\n" + Columns.of(terminal, rows) + "\n\n"
                 + (plan.path("measured").asBoolean()
                         ? ""
                         : "Not every machine's speed is known yet, so that is a guess.\n")

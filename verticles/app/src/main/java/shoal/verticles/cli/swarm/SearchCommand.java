@@ -31,6 +31,11 @@ import tools.jackson.databind.node.ObjectNode;
         description = "Find models by name, and say whether they fit this swarm and how fast they would be.",
         mixinStandardHelpOptions = true)
 public final class SearchCommand implements Callable<Integer> {
+    private static final List<String> HEADINGS = List.of("NAME", "SIZE", "FITS", "CTX", "TOK/S", "ABILITIES");
+    private static final String LEGEND =
+            "\n\nCTX is the longest context that fits, and TOK/S the expected tokens a second."
+                    + "\nshoal plan NAME tells more, and shoal run NAME fetches a model.";
+
     @Parameters(
             paramLabel = "WORD",
             description = "A part of the name, such as qwen, 8b or embed; or vision, tools or thinking.")
@@ -64,7 +69,8 @@ public final class SearchCommand implements Callable<Integer> {
                 environment, store, found.stream().map(ModelRequirements::of).toList());
         ObjectNode report = JsonMapper.shared().createObjectNode();
         ArrayNode models = report.putArray("models");
-        var rows = new ArrayList<List<String>>();
+        boolean isSeen = TerminalSize.isTerminal(environment);
+        var rows = new ArrayList<List<String>>(isSeen ? List.of(HEADINGS) : List.of());
         for (ModelCatalogue.Entry entry : found) {
             PlacementForecast forecast = swarm.forecast(ModelRequirements.of(entry));
             int context = forecast.fits() ? swarm.longestContext(entry) : 0;
@@ -77,14 +83,7 @@ public final class SearchCommand implements Callable<Integer> {
                     .putPOJO("capabilities", entry.capabilities())
                     .put("longest_context", context == 0 ? null : Integer.valueOf(context))
                     .setAll(forecast.toJson());
-            rows.add(List.of(
-                    "  " + entry.name(),
-                    String.format(Locale.ROOT, "%7s", ByteSize.text(entry.size())),
-                    forecast.where() + (context < 1024 ? "" : ", context " + context / 1024 + "k"),
-                    entry.embeds() ? "for embeddings" : forecast.speed()));
-            if (!entry.capabilities().isEmpty() && TerminalSize.isTerminal(environment)) {
-                rows.add(List.of("", "", String.join(", ", entry.capabilities()), ""));
-            }
+            rows.add(isSeen ? forPeople(entry, forecast, context) : forScripts(entry, forecast, context));
         }
         List<ModelRecommendation> picks = words.isEmpty() ? ModelRecommendation.of(swarm) : List.of();
         if (json) {
@@ -92,14 +91,39 @@ public final class SearchCommand implements Callable<Integer> {
             environment.println(report.putPOJO("absent", swarm.absent()));
         } else {
             // The whole list would push the picks off the screen. Scripts read it, and get nothing else.
-            boolean isSeen = TerminalSize.isTerminal(environment);
             picks.forEach(pick -> (isSeen ? environment.out() : environment.err()).println(pick.text() + "\n"));
             environment.println(
                     all || picks.isEmpty() || !isSeen
-                            ? Columns.of(rows)
+                            ? Columns.of(TerminalSize.now(environment), rows) + (isSeen ? LEGEND : "")
                             : "shoal run NAME fetches one, and chats with it.\nshoal search WORD finds others by name, or by vision, tools or thinking.\nshoal search --all lists all "
                                     + found.size() + ".");
         }
         return CommandLine.ExitCode.OK;
+    }
+
+    /** One line within 80 columns. */
+    private static List<String> forPeople(ModelCatalogue.Entry entry, PlacementForecast forecast, int context) {
+        int machines = forecast.machines().size();
+        return List.of(
+                entry.name(),
+                size(entry),
+                forecast.fits()
+                        ? machines == 1 ? "on 1 machine" : "on " + machines + " machines"
+                        : forecast.missingBytes() == 0 ? "barely" : "lacks " + ByteSize.text(forecast.missingBytes()),
+                context < 1024 ? "" : context / 1024 + "k",
+                entry.embeds() ? "" : forecast.speed().replaceAll("[^\\d.]", ""),
+                entry.embeds() ? "embeddings" : String.join(" ", entry.capabilities()));
+    }
+
+    private static List<String> forScripts(ModelCatalogue.Entry entry, PlacementForecast forecast, int context) {
+        return List.of(
+                "  " + entry.name(),
+                size(entry),
+                forecast.where() + (context < 1024 ? "" : ", context " + context / 1024 + "k"),
+                entry.embeds() ? "for embeddings" : forecast.speed());
+    }
+
+    private static String size(ModelCatalogue.Entry entry) {
+        return String.format(Locale.ROOT, "%7s", ByteSize.text(entry.size()));
     }
 }

@@ -68,22 +68,22 @@ final class StatusText {
         boolean isBrief = !details && size.columns() < Integer.MAX_VALUE; // Scripts read the tables.
         parts.add(status.models().stream()
                 .sorted(Comparator.comparing(model -> model.path("ready").asBoolean(false)))
-                .map(model -> isBrief ? size.wrap(brief(model)) : model(model, sumsUp))
+                .map(model -> isBrief ? size.wrap(brief(model)) : model(model, sumsUp, size))
                 .collect(Collectors.joining(isBrief ? "\n" : "\n\n")));
         if (status.models().isEmpty() && status.pages().page() != null) {
             parts.add(status.idle() ? "No model is loaded. shoal run MODEL loads one." : "No coordinator answers yet.");
         }
         parts.add(
                 sumsUp
-                        ? MembersText.summary(status)
-                        : MembersText.table(status.roster(), status.models(), status.copies()));
-        parts.add(CopiesText.table(status, sumsUp));
+                        ? MembersText.summary(status, size)
+                        : MembersText.table(status.roster(), status.models(), status.copies(), size));
+        parts.add(CopiesText.table(status, sumsUp, size));
         parts.add(
                 details
-                        ? LinksText.table(status)
+                        ? LinksText.table(status, size)
                         : sumsUp || isBrief ? "shoal status --details lists each machine and each link." : "");
         parts.removeIf(String::isEmpty);
-        return String.join("\n\n", parts);
+        return size.wrap(String.join("\n\n", parts));
     }
 
     /** One line for each thing that is wrong, the worst first. A model that is not ready follows with its own reason. */
@@ -177,7 +177,7 @@ final class StatusText {
         return head;
     }
 
-    private static String model(JsonNode model, boolean sumsUp) {
+    private static String model(JsonNode model, boolean sumsUp, TerminalSize screen) {
         String head = head(model);
         if (model.has("coordinator")) {
             head += "\n" + ErrorLine.printable("  coordinated by " + name(model.path("coordinator")));
@@ -202,21 +202,21 @@ final class StatusText {
                             (speed(node) + device(node)).strip());
                 })
                 .toList();
-        return (rows.isEmpty() ? head : head + "\n" + (sumsUp ? summary(rows) : Columns.of(rows)))
-                + groups(model, sumsUp)
+        return (rows.isEmpty() ? head : head + "\n" + (sumsUp ? summary(rows, screen) : Columns.of(screen, rows)))
+                + groups(model, sumsUp, screen)
                 + excluded(model)
                 + liars(model);
     }
 
     /** The serving nodes keep their rows, and the others get one line for each state. */
-    private static String summary(List<List<String>> rows) {
+    private static String summary(List<List<String>> rows, TerminalSize screen) {
         var byState = new TreeMap<String, List<List<String>>>(
                 Comparator.comparing("idle"::equals).thenComparing(Object::toString));
         rows.forEach(row ->
                 byState.computeIfAbsent(row.get(1), _ -> new ArrayList<>()).add(row));
         var lines = new StringJoiner("\n");
         if (byState.remove("serving") instanceof List<List<String>> serving) {
-            lines.add(Columns.of(serving));
+            lines.add(Columns.of(screen, serving));
         }
         byState.forEach((state, alike) -> lines.add(ErrorLine.printable("  " + alike.size() + " " + state + ": "
                 + MembersText.some(
@@ -255,7 +255,7 @@ final class StatusText {
         return kernels.contains(":") ? " on " + kernels : "";
     }
 
-    private static String groups(JsonNode model, boolean sumsUp) {
+    private static String groups(JsonNode model, boolean sumsUp, TerminalSize screen) {
         var text = new StringBuilder();
         for (JsonNode group : model.path("groups")) {
             var head = new StringJoiner(", ");
@@ -287,7 +287,7 @@ final class StatusText {
                                     100 * member.path("share").asDouble()),
                             member.path("trouble").asString()))
                     .toList();
-            text.append("\n").append(head).append(rows.isEmpty() ? "" : "\n" + Columns.of(rows));
+            text.append("\n").append(head).append(rows.isEmpty() ? "" : "\n" + Columns.of(screen, rows));
         }
         return text.toString();
     }

@@ -118,6 +118,16 @@ class ForecastTest {
     }
 
     @Test
+    void aLongDownloadComesWithItsTimeAndAShortOne() {
+        Map<GgmlType, Long> speeds = Stream.of(GgmlType.values()).collect(Collectors.toMap(type -> type, _ -> 30 * GB));
+        var pc = new MachineCapacity("pc", "a", 24 * GB, 4, 4, speeds, 0, Offloading.NONE);
+        String text = ModelRecommendation.of(new SwarmCapacity(List.of(pc), List.of()))
+                .getFirst()
+                .text();
+        assertTrue(text.matches("(?s).*23 min to download at 100 Mbit/s.*sooner: \\S+ \\(.*, [1-5] min\\).*"), text);
+    }
+
+    @Test
     void everyAgentTakesThePickForCode() {
         var picked = new HashSet<String>();
         for (long memory = GB; memory < 40 * GB; memory += memory / 10) {
