@@ -112,7 +112,8 @@ final class ScriptedCoordinator implements AutoCloseable {
             asked.add(wish);
             var vectors = new JobMessage.Embedded(
                     Collections.nCopies(wish.inputs().size(), new float[] {1, 2}),
-                    wish.inputs().size());
+                    wish.inputs().size(),
+                    List.of());
             return Future.<JobMessage.EmbedOutcome>future(done -> compute(wish, () -> done.complete(vectors)));
         });
         var api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, key)

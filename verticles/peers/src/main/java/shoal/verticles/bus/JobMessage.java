@@ -364,7 +364,7 @@ public sealed interface JobMessage {
     sealed interface EmbedOutcome extends JobMessage {}
 
     /** @param vectors as pooled, one for each input; a reranker's are its logits */
-    record Embedded(List<float[]> vectors, int tokens) implements EmbedOutcome {}
+    record Embedded(List<float[]> vectors, int tokens, List<Warning> warnings) implements EmbedOutcome {}
 
     /** What comes of a generation: tokens, and then its end or its failure. */
     sealed interface GenerationEvent extends JobMessage {

@@ -8,6 +8,7 @@ import static shoal.bridge.model.text.grammar.SchemaValues.without;
 
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,12 +17,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
+import shoal.codec.internal.Internal;
 
 /**
  * A JSON schema as a grammar of texts that are valid under it (draft 2020-12, and what draft 7 calls otherwise). A
- * keyword that the grammar cannot express is refused by name. The grammar may be narrower than the schema, never wider:
- * properties come in the schema's order, objects with properties are closed unless additionalProperties opens them,
- * oneOf is taken as anyOf.
+ * keyword that the grammar cannot express is refused by name. The grammar may be narrower than the schema:
+ * properties come in the schema's order, and objects with properties are closed unless additionalProperties opens them. It is wider
+ * where oneOf is taken as anyOf, and for formats, encodings and unevaluated members that it does not know how to hold.
  */
 public final class JsonSchemaGrammar {
     private final SchemaRules rules;
@@ -32,6 +34,7 @@ public final class JsonSchemaGrammar {
     private final IdentityHashMap<Object, String> named = new IdentityHashMap<>();
 
     private final Consumer<String> unknownKeys;
+    private @Nullable Set<String> loose;
     private int depth;
 
     JsonSchemaGrammar(SchemaRules rules, Consumer<String> unknownKeys) {
@@ -52,6 +55,20 @@ public final class JsonSchemaGrammar {
     public static String gbnf(@Nullable Object schema, Consumer<String> unknownKeys) {
         var made = new JsonSchemaGrammar(new SchemaRules(), unknownKeys);
         return made.rules.gbnf(made.visit(SchemaDocument.read(schema)));
+    }
+
+    /**
+     * What the schema asks for and its grammar does not enforce, each as a clause such as "format 'uri' is not enforced".
+     *
+     * @hidden
+     */
+    @Internal
+    public static Set<String> notEnforced(@Nullable Object schema) {
+        var made = new JsonSchemaGrammar(new SchemaRules(), _ -> {});
+        var found = new LinkedHashSet<String>();
+        made.loose = found;
+        made.visit(SchemaDocument.read(schema));
+        return found;
     }
 
     /** Returns the name of the schema's rule. */
@@ -87,6 +104,9 @@ public final class JsonSchemaGrammar {
     private String alternatives(Map<String, @Nullable Object> schema) {
         Keywords.refuseUnsupported(schema);
         schema.keySet().stream().filter(Keywords::isUnknown).forEach(unknownKeys);
+        if (loose != null) {
+            loose.addAll(LooseKeywords.of(schema));
+        }
         if (Boolean.TRUE.equals(schema.get("nullable"))) { // OpenAPI 3.0 has no type "null".
             Map<String, @Nullable Object> rest = without(schema, "nullable");
             return SchemaOptions.exist(rest, schemas) ? alternatives(rest) + " | null" : "null";

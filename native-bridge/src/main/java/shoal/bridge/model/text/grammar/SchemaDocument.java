@@ -68,6 +68,9 @@ final class SchemaDocument {
             return value;
         }
         Map<String, @Nullable Object> schema = new LinkedHashMap<>(map(value, "a schema"));
+        if (depth > 0 && (Map.of().equals(schema.get("not")) || Boolean.TRUE.equals(schema.get("not")))) {
+            return false; // zod writes "undefined" so.
+        }
         List<Map<String, @Nullable Object>> inner = within(schema, scopes);
         for (Map.Entry<String, @Nullable Object> entry : schema.entrySet()) {
             if (entry.getKey().equals("$ref") && entry.getValue() instanceof String pointer) {

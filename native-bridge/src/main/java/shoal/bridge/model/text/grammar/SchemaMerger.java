@@ -87,6 +87,9 @@ final class SchemaMerger {
         Map<String, @Nullable Object> merged = new LinkedHashMap<>(asOthers(a, b));
         asOthers(b, a).forEach((key, value) -> {
             Object mine = merged.putIfAbsent(key, value);
+            if (key.startsWith("unevaluated") && Boolean.TRUE.equals(mine)) {
+                merged.put(key, value); // It is named as not enforced.
+            }
             if (mine == null || value == null || !Keywords.isConstraint(key)) {
                 return;
             }

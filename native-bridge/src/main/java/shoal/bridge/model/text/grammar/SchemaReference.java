@@ -27,6 +27,10 @@ final class SchemaReference {
             throw new MalformedException("the JSON schema refers to '" + shortened(pointer)
                     + "'; only places of its own, beginning with #, can be looked up");
         }
+        if (pointer.matches("#[A-Za-z_][\\w.-]*")) {
+            throw new MalformedException("the JSON schema refers to the anchor '" + shortened(pointer)
+                    + "'; give its place instead, such as #/$defs/name");
+        }
         List<String> keys = Arrays.stream(pointer.substring(1).split("/"))
                 .filter(step -> !step.isEmpty())
                 .map(SchemaReference::unescaped)

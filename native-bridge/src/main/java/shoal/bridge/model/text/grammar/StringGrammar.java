@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -22,8 +23,36 @@ final class StringGrammar {
     private static final String TIME =
             "([01]\\d|2[0-3]):[0-5]\\d:[0-5]\\d(\\.\\d{1,9})?(Z|[-+]([01]\\d|2[0-3]):[0-5]\\d)";
     private static final String UUID = "[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}";
-    private static final Map<String, String> FORMATS =
-            Map.of("date", DATE, "time", TIME, "date-time", DATE + "T" + TIME, "uuid", UUID);
+    /** ISO 8601, as RFC 3339 has it in its appendix A. */
+    private static final String DURATION = "P(\\d+W|(\\d+D|\\d+M(\\d+D)?|\\d+Y(\\d+M(\\d+D)?)?)(TIME)?|TIME)"
+            .replace("TIME", "T(\\d+H(\\d+M(\\d+S)?)?|\\d+M(\\d+S)?|\\d+S)");
+
+    /** The labels are few and short enough for the 253 characters of a whole name. Two hyphens would begin Punycode. */
+    private static final String LABEL = "[a-zA-Z0-9]{1,24}(-[a-zA-Z0-9]{1,11}){0,2}";
+
+    /** The signs that addresses have in practice. Four of these fit the 64 characters before the "@". */
+    private static final String ATOM = "[a-zA-Z0-9'_%+-]{1,15}";
+
+    private static final String OCTET = "(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
+    private static final Map<String, String> FORMATS = Map.of(
+            "date",
+            DATE,
+            "time",
+            TIME,
+            "date-time",
+            DATE + "T" + TIME,
+            "duration",
+            DURATION,
+            "uuid",
+            UUID,
+            "hostname",
+            LABEL + "(\\." + LABEL + "){0,4}",
+            "email",
+            "(" + ATOM + "(\\.?" + ATOM + "){0,3})@(" + LABEL + "\\.){1,4}[a-zA-Z]{2,24}",
+            "ipv4",
+            OCTET + "(\\." + OCTET + "){3}",
+            "ipv6",
+            ipv6());
 
     /**
      * pydantic 2.12 begins a Decimal's pattern with this. Some of those lack their last anchor, and would allow "12
@@ -41,6 +70,23 @@ final class StringGrammar {
 
     StringGrammar(SchemaRules rules) {
         this.rules = rules;
+    }
+
+    /** Eight groups, or up to seven around a "::". */
+    private static String ipv6() {
+        var forms = new StringJoiner("|", "(", ")").add("H(:H){7}");
+        for (int before = 0; before <= 7; before++) {
+            forms.add((before == 0 ? "" : "H(:H){" + (before - 1) + "}") + "::"
+                    + (before == 7 ? "" : "(H(:H){0," + (6 - before) + "})?"));
+        }
+        return forms.toString().replace("H", "[0-9a-fA-F]{1,4}");
+    }
+
+    /** A pattern beside a format spells it out, as zod's do. Both together would need an automaton of too many states. */
+    static boolean holdsFormat(Map<String, @Nullable Object> schema) {
+        return schema.get("pattern") == null
+                && schema.get("format") instanceof String name
+                && FORMATS.containsKey(name);
     }
 
     /** Returns the name of a rule for the strings that the schema allows, except the excluded ones. */
@@ -63,8 +109,8 @@ final class StringGrammar {
             for (String pattern : SchemaMerger.Patterns.of(schema.get("pattern"))) {
                 patterns.add(pattern.startsWith(PYDANTIC_DECIMAL) ? pattern + "$" : pattern);
             }
-        } else if (schema.get("format") instanceof String name && FORMATS.containsKey(name)) {
-            patterns.add("^" + FORMATS.get(name) + "$");
+        } else if (holdsFormat(schema)) {
+            patterns.add("^" + FORMATS.get(String.valueOf(schema.get("format"))) + "$");
         }
         BigInteger min = Objects.requireNonNullElse(count(schema, "minLength"), BigInteger.ZERO);
         return new Constraints(patterns, min, count(schema, "maxLength"), List.copyOf(excluded));

@@ -15,6 +15,7 @@ import java.util.Random;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,6 +65,11 @@ class JsonSchemaGrammarTest {
                 "{\"type\":\"string\",\"format\":\"time\"}",
                 "{\"type\":\"string\",\"format\":\"date-time\"}",
                 "{\"type\":\"string\",\"format\":\"uuid\"}",
+                "{\"type\":\"string\",\"format\":\"duration\"}",
+                "{\"type\":\"string\",\"format\":\"hostname\"}",
+                "{\"type\":\"string\",\"format\":\"ipv4\"}",
+                "{\"type\":\"string\",\"format\":\"ipv6\"}",
+                "{\"anyOf\":[{\"anyOf\":[{\"not\":{}},{\"type\":\"string\"}]},{\"type\":\"null\"}]}",
                 "{\"type\":\"string\",\"pattern\":\"^[a-f]{2,4}(-\\\\d+)?$\"}",
                 "{\"type\":\"string\",\"pattern\":\"^(\\\\\\\\|\\\"|[\\\\t\\\\n]x)+$\"}",
                 "{\"type\":\"string\",\"pattern\":\"ab|^c\"}",
@@ -232,7 +238,7 @@ class JsonSchemaGrammarTest {
             {"type":"integer","multipleOf":7}            ~ the JSON schema's 'multipleOf' must be 1, 0.1, 0.01 and so on; list the values, or leave it out
             {"items":{"enum":[1,1.0]},"uniqueItems":true,"minItems":2} ~ the JSON schema's 'minItems' is 2, but it allows 1 unique items
             {"propertyNames":{"maxLength":1},"required":["ab"]} ~ the JSON schema requires 'ab' and does not allow it
-            {"propertyNames":{"not":{}}}                 ~ the JSON schema's 'not' can't be kept to by a grammar; leave it out
+            {"propertyNames":{"not":{"const":"a"}}}                 ~ the JSON schema's 'not' can't be kept to by a grammar; leave it out
             {"name":"x","schema":{"type":"string"}}      ~ the JSON schema is wrapped in another object; give only what stands under 'schema'
             {"type":"function","function":{"parameters":{}}} ~ the JSON schema is wrapped in another object; give only what stands under 'function.parameters'
             {"$ref":"#/100%"}                            ~ the JSON schema refers to '#/100%', which is not there
@@ -358,5 +364,38 @@ class JsonSchemaGrammarTest {
                 "{\"type\":\"array\",\"items\":".repeat(100) + "{}" + "}".repeat(100))) {
             assertThrows(MalformedException.class, () -> grammar(schema), schema.substring(0, 12));
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            duration | P1DT2H    | P
+            email    | a.b@c.org | not known
+            hostname | my-pc.lan | -pc
+            ipv4     | 10.0.0.1  | 10.0.0.256
+            ipv6     | fe80::1   | 1::2::3
+            """)
+    void aFormatIsHeld(String format, String valid, String invalid) {
+        String schema = "{\"format\":\"" + format + "\"}";
+        assertTrue(accepts(schema, '"' + valid + '"'));
+        assertFalse(accepts(schema, '"' + invalid + '"'));
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            {"items": {"format": "uri"}}                                  | uri
+            {"format": "email", "pattern": "@"}                           | email
+            {"type": "string", "contentEncoding": "base64"}               | contentEncoding
+            {"type": "string", "maxlength": 3}                            | maxlength
+            {"allOf": [{"unevaluatedItems": true}, {"unevaluatedItems": false}]} | unevaluatedItems
+            {"oneOf": [{"type": "integer"}, {"minimum": 2}]}              | oneOf
+            {"oneOf": [{"type": "integer", "format": "int32"}, {"type": "null"}]} |
+            {"type": "object", "required": ["k"], "oneOf": [{"properties": {"k": {"const": 1}}}, {"properties": {"k": {"const": 2}}}]} |
+            """)
+    void whatIsNotEnforcedIsNamed(String schema, @Nullable String keyword) {
+        assertEquals(
+                keyword == null ? List.of() : List.of(keyword),
+                JsonSchemaGrammar.notEnforced(JSON.readValue(schema, Object.class)).stream()
+                        .map(remark -> remark.split("'")[1])
+                        .toList());
     }
 }

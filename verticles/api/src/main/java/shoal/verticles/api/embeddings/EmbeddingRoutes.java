@@ -72,6 +72,11 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
                                     return call;
                                 })
                                 .compose(call -> traced(request, need, model, call)
+                                        .andThen((result, _) -> {
+                                            if (result != null) {
+                                                result.warnings().forEach(warnings::add);
+                                            }
+                                        })
                                         .compose(result -> bodies.onWorker(
                                                 request, () -> call.answer().apply(result))))
                                 .map(warnings::addTo));
@@ -106,7 +111,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
 
     private Future<JobMessage.Embedded> compute(RoutingContext request, ModelCard model, EmbeddingCall call) {
         if (call.request().inputs().isEmpty()) {
-            return Future.succeededFuture(new JobMessage.Embedded(List.of(), 0));
+            return Future.succeededFuture(new JobMessage.Embedded(List.of(), 0, List.of()));
         }
         if (request.response().closed() || request.response().ended()) {
             throw ApiException.refused("the client has left");

@@ -59,6 +59,10 @@ public final class ChatRequestParser {
             ChatMessageNormalizer.readContent(
                     (ObjectNode) messages.get(i), "messages[" + i + "]", i < newest, warnings);
         }
+        SchemaInstruction.addTo((ArrayNode) messages, body.path("response_format"));
+        tools.offered()
+                .forEach(tool -> StructuredOutputParser.checkStrict(
+                        tool.has("function") ? tool.path("function") : tool, warnings));
         return roles.with(messages.valueStream().map(ChatRequestParser::map).toList());
     }
 

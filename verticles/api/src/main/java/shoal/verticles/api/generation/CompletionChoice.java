@@ -17,6 +17,7 @@ public final class CompletionChoice {
     private final List<ContentBlock> blocks = new ArrayList<>();
     private final List<ContentBlock> calls = new ArrayList<>();
     private List<List<JobMessage.Logprob>> promptLogprobs = List.of();
+    private int reasoningTokens;
     private @Nullable ContentBlock open;
     private JobMessage.GenerationEvent.@Nullable Ended ended;
 
@@ -54,6 +55,10 @@ public final class CompletionChoice {
         return promptLogprobs;
     }
 
+    public int reasoningTokens() {
+        return reasoningTokens;
+    }
+
     public boolean isRunning() {
         return ended == null;
     }
@@ -69,6 +74,9 @@ public final class CompletionChoice {
 
     void add(JobMessage.GenerationEvent.Token piece, ResponseWriter answer) {
         piece.events().forEach(event -> add(event, answer));
+        if (!blocks.isEmpty() && blocks.getLast().kind() == ContentBlock.Kind.THOUGHT) {
+            reasoningTokens++;
+        }
         answer.token(this, piece.logprobs());
     }
 

@@ -51,12 +51,16 @@ public record GenerationRequest(
 
     /** @throws ApiException naming the field that is wrong */
     public static GenerationRequest chat(ObjectNode body, RequestWarnings warnings) {
-        return of(body, List.of(ChatRequestParser.read(body, warnings)), 0, false);
+        return of(body, List.of(ChatRequestParser.read(body, warnings)), 0, false, warnings);
     }
 
     /** @throws ApiException naming the field that is wrong */
     public static GenerationRequest of(
-            ObjectNode body, List<JobMessage.Prompt> prompts, int defaultTokens, boolean echo) {
+            ObjectNode body,
+            List<JobMessage.Prompt> prompts,
+            int defaultTokens,
+            boolean echo,
+            RequestWarnings warnings) {
         int samples = whole(body, "n", 1, 1, MAX_SAMPLES);
         whole(body, "best_of", 1, 1, samples);
         if ((long) samples * prompts.size() > MAX_CHOICES) {
@@ -72,7 +76,7 @@ public record GenerationRequest(
                         .toList(),
                 samples,
                 tokenLimit(body, "max_completion_tokens", tokenLimit(body, "max_tokens", defaultTokens)),
-                SamplingParamsParser.read(body, Math.max(0, logProbabilities)),
+                SamplingParamsParser.read(body, Math.max(0, logProbabilities), warnings),
                 SamplingParamsParser.chosen(body),
                 stop(body.path("stop")),
                 endTokens(body),

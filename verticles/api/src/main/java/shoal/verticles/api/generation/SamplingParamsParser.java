@@ -15,6 +15,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.codec.wire.SamplingValues.Setting;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -26,7 +27,7 @@ final class SamplingParamsParser {
      * @param logprobs of how many of the likeliest tokens the log probabilities are told
      * @throws ApiException naming the field that is wrong
      */
-    static Sampling read(ObjectNode body, int logprobs) {
+    static Sampling read(ObjectNode body, int logprobs, RequestWarnings warnings) {
         try {
             return new Sampling(
                     number(body, "temperature", number(body, "default_temperature", 1, 0, 2), 0, 2),
@@ -55,7 +56,7 @@ final class SamplingParamsParser {
                             number(body, "xtc_threshold", Sampling.Xtc.NONE.threshold(), 0, 1)),
                     mirostat(body),
                     biases(body.path("logit_bias")),
-                    StructuredOutputParser.read(body),
+                    StructuredOutputParser.read(body, warnings),
                     logprobs,
                     seed(body));
         } catch (IllegalArgumentException tooMuch) {

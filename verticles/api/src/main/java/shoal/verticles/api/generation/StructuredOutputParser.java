@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.RequestWarnings;
+import shoal.verticles.bus.JobMessage;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -31,7 +33,7 @@ final class StructuredOutputParser {
     private StructuredOutputParser() {}
 
     /** What may be generated, in GBNF; empty for anything. */
-    static String read(ObjectNode body) {
+    static String read(ObjectNode body, RequestWarnings warnings) {
         JsonNode gbnf = either(body.path("grammar"), body.at("/structured_outputs/grammar"));
         if (isGiven(gbnf) && !gbnf.isString()) {
             throw ApiException.wrong("grammar", "grammar is " + kind(gbnf) + ", it must be a text in GBNF");
@@ -41,8 +43,8 @@ final class StructuredOutputParser {
         List<String> given = Stream.of(
                         gbnf.asString(""),
                         ofChoices(either(body.path("guided_choice"), body.at("/structured_outputs/choice"))),
-                        isGiven(schema) ? ofSchema("json_schema", schema) : "",
-                        isGiven(format) ? ofSchema(FORMAT, format) : "")
+                        isGiven(schema) ? ofSchema("json_schema", schema, warnings) : "",
+                        isGiven(format) ? ofSchema(FORMAT, format, warnings) : "")
                 .filter(grammar -> !grammar.isEmpty())
                 .toList();
         if (given.size() > 1) {
@@ -100,7 +102,7 @@ final class StructuredOutputParser {
                         .collect(Collectors.joining(" | ", "root ::= ", ""));
     }
 
-    private static JsonNode schemaOfFormat(JsonNode format) {
+    static JsonNode schemaOfFormat(JsonNode format) {
         if (!isGiven(format)) {
             return JSON.missingNode();
         }
@@ -134,11 +136,31 @@ final class StructuredOutputParser {
                 .anyMatch(node::has);
     }
 
-    private static String ofSchema(String field, JsonNode schema) {
+    private static String ofSchema(String field, JsonNode schema, RequestWarnings warnings) {
         try {
-            return JsonSchemaGrammar.gbnf(JSON.treeToValue(schema, Object.class));
+            String grammar = JsonSchemaGrammar.gbnf(JSON.treeToValue(schema, Object.class));
+            warnOfLooseKeywords("the JSON schema", schema, warnings);
+            return grammar;
         } catch (MalformedException wrong) {
             throw ApiException.wrong(field, field + ": " + wrong.getMessage());
         }
+    }
+
+    /** A strict tool promises what a response's schema does. */
+    static void checkStrict(JsonNode function, RequestWarnings warnings) {
+        try {
+            if (function.path("strict").asBoolean(false)
+                    && function.path("parameters").isObject()) {
+                warnOfLooseKeywords(
+                        "the tool '" + function.path("name").asString() + "'", function.path("parameters"), warnings);
+            }
+        } catch (MalformedException _) {
+            // The coordinator refuses it, by the tool's name.
+        }
+    }
+
+    private static void warnOfLooseKeywords(String place, JsonNode schema, RequestWarnings warnings) {
+        JsonSchemaGrammar.notEnforced(JSON.treeToValue(schema, Object.class))
+                .forEach(remark -> warnings.add(JobMessage.Warning.ignored("in " + place + ", " + remark)));
     }
 }

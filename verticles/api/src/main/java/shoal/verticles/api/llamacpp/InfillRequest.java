@@ -12,6 +12,7 @@ import shoal.verticles.api.generation.ResponseOptions;
 import shoal.verticles.api.generation.StreamFraming;
 import shoal.verticles.api.generation.TranslatedRequest;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.RequestWarnings;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.JobMessage.Prompt.Gap.Excerpt;
 import tools.jackson.databind.JsonNode;
@@ -21,7 +22,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class InfillRequest {
     private InfillRequest() {}
 
-    static TranslatedRequest translate(ObjectNode body) {
+    static TranslatedRequest translate(ObjectNode body, RequestWarnings warnings) {
         var gap = new JobMessage.Prompt.Gap(
                 text(body, "", "input_prefix") + optional(body, "", "prompt", ""),
                 text(body, "", "input_suffix"),
@@ -51,7 +52,7 @@ final class InfillRequest {
                 Duration.ofMillis(whole(body, "t_max_predict_ms", 0, -1, Integer.MAX_VALUE)),
                 texts(body, "response_fields"));
         return new TranslatedRequest(
-                GenerationRequest.of(body, List.of(gap), 0, false),
+                GenerationRequest.of(body, List.of(gap), 0, false, warnings),
                 new ResponseOptions(
                         "infill-",
                         StreamFraming.PLAIN_EVENTS,

@@ -28,7 +28,7 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
     private static final int BYTES_PER_PIECE = 48;
 
     public void mount(Router router) {
-        router.post("/infill").handler(models.owning(generator.route((body, _) -> InfillRequest.translate(body))));
+        router.post("/infill").handler(models.owning(generator.route(InfillRequest::translate)));
         router.post("/tokenize").handler(models.to(this::tokenize));
         router.post("/detokenize").handler(models.to(this::detokenize));
         router.get("/props")

@@ -94,7 +94,8 @@ final class OllamaRequest {
                 warnings.ignored("system", "a prompt with a suffix has no place for it");
             }
             return translation(
-                    GenerationRequest.of(chat.json(), List.of(InfillParamsParser.prompt(prompt, body)), 0, false),
+                    GenerationRequest.of(
+                            chat.json(), List.of(InfillParamsParser.prompt(prompt, body)), 0, false, warnings),
                     false);
         }
         if (raw) {
@@ -105,7 +106,8 @@ final class OllamaRequest {
             }
             refuse(body, "images", "pictures need the chat template, so leave raw out");
             return translation(
-                    GenerationRequest.of(chat.json(), List.of(new JobMessage.Prompt.Text(prompt)), 0, false), false);
+                    GenerationRequest.of(chat.json(), List.of(new JobMessage.Prompt.Text(prompt)), 0, false, warnings),
+                    false);
         }
         if (!system.isEmpty()) {
             chat.message("system", system);

@@ -31,7 +31,7 @@ final class CompletionRequest {
         return translation(body, GenerationRequest.chat(body, warnings), true, TextCompletionWriter.Echo.NONE);
     }
 
-    static TranslatedRequest completion(ObjectNode body) {
+    static TranslatedRequest completion(ObjectNode body, RequestWarnings warnings) {
         boolean echo = flag(body, "echo");
         if (echo && InfillParamsParser.hasSuffix(body)) {
             throw ApiException.wrong("echo", "echo does not go with suffix; leave one of them out");
@@ -43,7 +43,7 @@ final class CompletionRequest {
         if (promptOnly) {
             body.put("max_tokens", 1);
         }
-        var request = GenerationRequest.of(body, prompts(body), DEFAULT_COMPLETION_TOKENS, echo);
+        var request = GenerationRequest.of(body, prompts(body), DEFAULT_COMPLETION_TOKENS, echo, warnings);
         return translation(
                 body,
                 request,

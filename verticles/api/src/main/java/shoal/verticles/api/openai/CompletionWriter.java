@@ -92,8 +92,10 @@ abstract class CompletionWriter implements ResponseWriter {
         long prompt = 0;
         long cached = 0;
         long generated = 0;
+        long reasoning = 0;
         for (CompletionChoice choice : source.choices()) {
             generated += generatedTokens(choice);
+            reasoning += choice.reasoningTokens();
             if (choice.index() % options.samplesPerPrompt() == 0) {
                 prompt += choice.accepted().promptTokens();
                 cached += choice.ended().cachedTokens();
@@ -104,6 +106,7 @@ abstract class CompletionWriter implements ResponseWriter {
                 .put("completion_tokens", generated)
                 .put("total_tokens", prompt + generated);
         usage.putObject("prompt_tokens_details").put("cached_tokens", cached);
+        usage.putObject("completion_tokens_details").put("reasoning_tokens", reasoning);
         return usage;
     }
 

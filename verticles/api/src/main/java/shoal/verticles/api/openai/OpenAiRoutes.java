@@ -19,8 +19,7 @@ public record OpenAiRoutes(ModelRouter models, GenerationService generator) {
         var store = new ResponseStore(ResponseStore.CAPACITY);
         var fetches = new FairWorkerQueue(1);
         router.post("/v1/chat/completions").handler(models.owning(generator.route(CompletionRequest::chat)));
-        router.post("/v1/completions")
-                .handler(models.owning(generator.route((body, _) -> CompletionRequest.completion(body))));
+        router.post("/v1/completions").handler(models.owning(generator.route(CompletionRequest::completion)));
         Function<RoutingContext, ResponseStoreSharing> sharing = request ->
                 new ResponseStoreSharing(store.of(models.clusterView().user(request)), models, fetches);
         router.post("/v1/responses").handler(models.owning((request, body, model) -> {
@@ -42,9 +41,7 @@ public record OpenAiRoutes(ModelRouter models, GenerationService generator) {
     /** Streams a chat's or a text's completion to this machine itself. */
     public Future<?> complete(DetachedClient requester, ObjectNode body) {
         return generator.stream(
-                requester,
-                body,
-                body.has("messages") ? CompletionRequest::chat : (read, _) -> CompletionRequest.completion(read));
+                requester, body, body.has("messages") ? CompletionRequest::chat : CompletionRequest::completion);
     }
 
     private void showModel(RoutingContext request) {

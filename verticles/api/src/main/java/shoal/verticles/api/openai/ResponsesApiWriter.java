@@ -23,7 +23,6 @@ final class ResponsesApiWriter implements ResponseWriter {
 
     private ArrayNode unsent = output.arrayNode();
     private int sequence;
-    private int reasoningTokens;
 
     ResponsesApiWriter(ResponseWriter.Source source, ResponsesApiRequest request) {
         this.source = source;
@@ -125,17 +124,11 @@ final class ResponsesApiWriter implements ResponseWriter {
         usage.putObject("input_tokens_details")
                 .put("cached_tokens", ended.cachedTokens())
                 .put("cache_write_tokens", 0);
-        usage.putObject("output_tokens_details").put("reasoning_tokens", reasoningTokens);
+        usage.putObject("output_tokens_details")
+                .put("reasoning_tokens", source.first().reasoningTokens());
         request.remember(source.id(), output);
         source.send(event(status).set("response", response));
         return response;
-    }
-
-    @Override
-    public void token(CompletionChoice choice, List<JobMessage.Logprob> logprobs) {
-        if (!choice.blocks().isEmpty() && choice.blocks().getLast().kind() == ContentBlock.Kind.THOUGHT) {
-            reasoningTokens++;
-        }
     }
 
     @Override

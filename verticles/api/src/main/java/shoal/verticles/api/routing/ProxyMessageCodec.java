@@ -168,12 +168,15 @@ final class ProxyMessageCodec {
             case JobMessage.GenerationEvent.Ended end -> put(end);
             case JobMessage.GenerationEvent.Failed(ErrorCode code, String why) ->
                 begin(Kind.BROKEN).putVarint(code.number()).putText(why);
-            case JobMessage.Embedded(List<float[]> vectors, int tokens) -> {
+            case JobMessage.Embedded(List<float[]> vectors, int tokens, List<JobMessage.Warning> warnings) -> {
                 begin(Kind.EMBEDDED);
                 putList(
                         vectors,
                         vector -> out.putVarint(vector.length).putBytes(Frame.floats(vector, 0, vector.length)));
                 out.putVarint(tokens);
+                if (!warnings.isEmpty()) {
+                    putList(warnings, warning -> out.putText(warning.code()).putText(warning.message()));
+                }
             }
             default ->
                 throw new IllegalArgumentException(message.getClass().getSimpleName() + " does not leave the process");
@@ -365,7 +368,11 @@ final class ProxyMessageCodec {
                             in.remaining() == 0 ? -1 : number());
                 case ENDED -> ended();
                 case BROKEN -> new JobMessage.GenerationEvent.Failed(ErrorCode.ofNumber(number()), text());
-                case EMBEDDED -> new JobMessage.Embedded(list(this::vector), number());
+                case EMBEDDED ->
+                    new JobMessage.Embedded(
+                            list(this::vector),
+                            number(),
+                            in.remaining() == 0 ? List.of() : list(() -> new JobMessage.Warning(text(), text())));
             };
         }
 

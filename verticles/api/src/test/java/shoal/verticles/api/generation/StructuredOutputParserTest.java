@@ -10,6 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -45,6 +46,7 @@ class StructuredOutputParserTest {
 
     private static String read(String body) {
         return StructuredOutputParser.read(
-                (ObjectNode) JsonMapper.shared().readTree(body.replace("SCHEMA", "{\"enum\":[7]}")));
+                (ObjectNode) JsonMapper.shared().readTree(body.replace("SCHEMA", "{\"enum\":[7]}")),
+                new RequestWarnings());
     }
 }

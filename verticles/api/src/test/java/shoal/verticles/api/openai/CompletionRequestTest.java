@@ -14,6 +14,7 @@ import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -21,7 +22,8 @@ import tools.jackson.databind.node.ObjectNode;
 final class CompletionRequestTest {
     private static GenerationRequest read(String fields) {
         return CompletionRequest.completion(
-                        (ObjectNode) JsonMapper.shared().readTree("{\"prompt\":\"x\",\"seed\":7" + fields + "}"))
+                        (ObjectNode) JsonMapper.shared().readTree("{\"prompt\":\"x\",\"seed\":7" + fields + "}"),
+                        new RequestWarnings())
                 .request();
     }
 

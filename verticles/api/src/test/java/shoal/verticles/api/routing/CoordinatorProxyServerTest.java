@@ -177,7 +177,7 @@ class CoordinatorProxyServerTest {
                         .code());
         assertInstanceOf(JobMessage.BadRequest.class, await(embed(server, "ben", 90_000)));
 
-        computing.complete(new JobMessage.Embedded(List.of(new float[] {1}), 1));
+        computing.complete(new JobMessage.Embedded(List.of(new float[] {1}), 1, List.of()));
         assertInstanceOf(JobMessage.Embedded.class, await(first));
         embed(server, "ben", 60_000);
         assertNotNull(assertDoesNotThrow(() -> held.poll(60, TimeUnit.SECONDS)));

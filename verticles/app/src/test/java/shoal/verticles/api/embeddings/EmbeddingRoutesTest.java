@@ -47,6 +47,7 @@ import shoal.bridge.model.text.EmbeddingEncoder;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.LayerRange;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Asks a swarm with an encoder and a reranker over HTTP, and compares with llama.cpp's results. */
 @Timeout(180)
@@ -127,7 +128,9 @@ class EmbeddingRoutesTest {
     void aTextPastTheLimitIsCutOrRefusedAsTheRouteSays() throws Exception {
         String tooLong = "a ".repeat(255);
         JsonNode fitting = swarm.post("/v1/embeddings", Map.of("input", "a ".repeat(254)), 200);
-        assertEquals(fitting, swarm.post("/v1/embeddings", Map.of("input", tooLong, "truncate", true), 200));
+        var cut = (ObjectNode) swarm.post("/v1/embeddings", Map.of("input", tooLong, "truncate", true), 200);
+        assertTrue(cut.remove("warnings").toString().contains("input 0 (counted from 0) was cut to 256 tokens"));
+        assertEquals(fitting, cut);
         assertEquals(
                 fitting.at("/data/0/embedding"),
                 swarm.post("/api/embed", Map.of("input", tooLong), 200).at("/embeddings/0"));

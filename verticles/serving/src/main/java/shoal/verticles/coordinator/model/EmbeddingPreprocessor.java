@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Pooling;
@@ -19,6 +20,10 @@ import shoal.verticles.bus.JobMessage;
 public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
     /** Bounds the memory of a request: a long query counts once for each document. */
     static final int MAX_TOKENS = 1 << 20;
+
+    private static final int MAX_NAMED = 10;
+
+    public record Tokenized(List<int[]> texts, List<JobMessage.Warning> warnings) {}
 
     /** Returns null for a model that generates text. */
     static @Nullable EmbeddingPreprocessor of(Gguf header, Tokenizer tokenizer) {
@@ -43,22 +48,20 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
      *
      * @throws CommandException if an input has no tokens or unknown ones, or all together have too many
      */
-    public List<int[]> tokens(JobMessage.Embed request, ServedModel model, int limit) {
+    public Tokenized tokens(JobMessage.Embed request, ServedModel model, int limit) {
         boolean truncate = Objects.requireNonNullElse(request.truncate(), pooling.truncateAt() > 0);
         int cutAt = truncate ? Math.min(limit, request.maxTokens()) : Integer.MAX_VALUE;
-        Function<String, int[]> ofText = request.query() == null
-                ? text -> encoder.truncate(encoder.text(text), cutAt)
-                : encoder.pairs(request.query(), cutAt);
+        Function<JobMessage.Prompt, int[]> tokenizer = tokenizer(request, model, cutAt);
+        // One token more tells an input that was cut from one that just fits.
+        Function<JobMessage.Prompt, int[]> longer = truncate ? tokenizer(request, model, cutAt + 1) : tokenizer;
         List<int[]> texts = new ArrayList<>();
+        List<Integer> cut = new ArrayList<>();
         long total = 0;
         for (JobMessage.Prompt input : request.inputs()) {
-            int[] tokens = input instanceof JobMessage.Prompt.Text(String text)
-                    ? ofText.apply(text)
-                    : encoder.truncate(
-                            model.encode(input, false, false).stream()
-                                    .mapToInt(Integer::intValue)
-                                    .toArray(),
-                            cutAt);
+            int[] tokens = tokenizer.apply(input);
+            if (tokens.length >= cutAt && longer.apply(input).length > tokens.length) {
+                cut.add(texts.size());
+            }
             if (tokens.length == 0) {
                 throw new CommandException("input " + texts.size() + " has no tokens; give some text");
             }
@@ -72,6 +75,27 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
                         "the inputs have more than " + MAX_TOKENS + " tokens together; send them in several requests");
             }
         }
-        return texts;
+        return new Tokenized(texts, cut.isEmpty() ? List.of() : List.of(warning(cut, cutAt)));
+    }
+
+    private Function<JobMessage.Prompt, int[]> tokenizer(JobMessage.Embed request, ServedModel model, int cutAt) {
+        Function<String, int[]> ofText = request.query() == null
+                ? text -> encoder.truncate(encoder.text(text), cutAt)
+                : encoder.pairs(request.query(), cutAt);
+        return input -> input instanceof JobMessage.Prompt.Text(String text)
+                ? ofText.apply(text)
+                : encoder.truncate(
+                        model.encode(input, false, false).stream()
+                                .mapToInt(Integer::intValue)
+                                .toArray(),
+                        cutAt);
+    }
+
+    private static JobMessage.Warning warning(List<Integer> cut, int tokens) {
+        String first = cut.stream().limit(MAX_NAMED).map(String::valueOf).collect(Collectors.joining(", "));
+        return JobMessage.Warning.truncated((cut.size() == 1 ? "input " : "inputs ") + first
+                + (cut.size() > MAX_NAMED ? " and " + (cut.size() - MAX_NAMED) + " more" : "")
+                + " (counted from 0) " + (cut.size() == 1 ? "was" : "were") + " cut to " + tokens
+                + " tokens; split long texts, or send truncate: false to have them refused");
     }
 }

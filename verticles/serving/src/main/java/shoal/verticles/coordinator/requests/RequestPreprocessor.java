@@ -405,7 +405,8 @@ public final class RequestPreprocessor {
         long id = EngineDriver.newId();
         running.put(job.id(), new Running(id, null));
         return onWorker(job.user(), () -> embedder.tokens(job, model, limit))
-                .compose(texts -> {
+                .compose(tokenized -> {
+                    List<int[]> texts = tokenized.texts();
                     Promise<JobMessage.EmbedOutcome> outcome = Promise.promise();
                     if (texts.getLast().length > limit) {
                         outcome.complete(new JobMessage.PromptTooLong(texts.getLast().length, limit));
@@ -419,7 +420,8 @@ public final class RequestPreprocessor {
                                         vectors,
                                         texts.stream()
                                                 .mapToInt(text -> text.length)
-                                                .sum()));
+                                                .sum(),
+                                        tokenized.warnings()));
                             } else if (event instanceof RequestEvent.Failed(ErrorCode code, String message)) {
                                 outcome.tryComplete(new JobMessage.GenerationEvent.Failed(code, message));
                             }
