@@ -797,3 +797,33 @@ test("a chat keeps its model, its answers name theirs, and chats are listed by d
   await press("New chat");
   assert.equal(await picker.inputValue(), "smol");
 });
+
+test("a chat has its own instructions, thinking and draft, and a thought is ended on request", async () => {
+  desk.answers["/v1/models"] = { data: [{ id: "m", ready: true, capabilities: ["thinking"] }] };
+  await open();
+  const message = page.getByLabel("Message", { exact: true });
+  await press("Instructions");
+  await page.getByLabel("Instructions for this chat").fill("In French.");
+  await ask("First");
+  const thinking = await desk.question();
+  assert.deepEqual([thinking.body.messages[0].content, thinking.body.thinking_token_budget], ["In French.", undefined]);
+  thinking.think("Hm.");
+  await press("Answer now");
+  const hurried = await desk.question();
+  assert.deepEqual([hurried.body.continue_final_message, hurried.body.thinking_token_budget], [true, 0]);
+  await Promise.all([page.waitForRequest(`**${hurried.path}/stop`), hurried.end()]);
+  await footer().getByText("ended while it was thinking").waitFor();
+
+  await message.fill("Unsent");
+  await page.reload();
+  await page.waitForFunction(() => document.querySelector("textarea#prompt:not(:placeholder-shown)"));
+  await press("New chat");
+  assert.equal(await message.inputValue(), "");
+  await press("Think");
+  await ask("Second");
+  const { body } = await desk.question();
+  assert.deepEqual([body.messages.length, body.reasoning_effort], [1, "none"]);
+  await press("Menu");
+  await press("First");
+  assert.equal(await message.inputValue(), "Unsent");
+});

@@ -35,7 +35,7 @@ export const proofs = (query, secret) => [
 /** A question that waits for its answer. */
 class Question {
   /**
-   * @param {{model: string, seed: number, messages: {content: string}[], continue_final_message: boolean, metadata: object}} body
+   * @param {{model: string, seed: number, messages: {content: string}[], continue_final_message: boolean, metadata: object, thinking_token_budget?: number, reasoning_effort?: string}} body
    * @param {ServerResponse} response
    */
   constructor(body, response) {
@@ -49,6 +49,11 @@ class Question {
   /** @param {string[]} pieces */
   say(...pieces) {
     for (const content of pieces) this.#send({ choices: [{ delta: { content } }] });
+  }
+
+  /** @param {string} reasoning_content */
+  think(reasoning_content) {
+    this.#send({ choices: [{ delta: { reasoning_content } }] });
   }
 
   /** @param {{text: string} & Record<string, unknown>} state */

@@ -15,7 +15,7 @@ const box = byId("instructions-box", HTMLElement);
 const field = byId("instructions", HTMLTextAreaElement);
 
 /** @param {Conversation} conversation one that has no choice of its own follows the user's last one */
-const wantsThinking = (conversation) => conversation.thinks ?? load("no-thinking") === null;
+export const wantsThinking = (conversation) => conversation.thinks ?? load("no-thinking") === null;
 
 /**
  * @param {Settings} settings for every chat

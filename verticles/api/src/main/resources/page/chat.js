@@ -2,7 +2,7 @@
 
 import { Answer, answerIn, answerNews, follow, keep } from "./answers.js";
 import { Attachments, preview } from "./attachments.js";
-import { fold, followOptions, showOptions, withOptions } from "./chat-options.js";
+import { fold, followOptions, showOptions, wantsThinking, withOptions } from "./chat-options.js";
 import * as conversations from "./conversations.js";
 import { showsDetails } from "./details.js";
 import { button, byId, copyButton, element, iconButton, showIcon, update } from "./dom.js";
@@ -13,7 +13,7 @@ import { keptModel } from "./kept-model.js";
 import { isAlone, isLost, others } from "./machine-choice.js";
 import { markdown } from "./markdown.js";
 import { choose, label, models } from "./models.js";
-import { sees } from "./prompt.js";
+import { sees, thinks } from "./prompt.js";
 import { addVersion, showVersion } from "./versions.js";
 import { inWords, needsMachine } from "./waits.js";
 
@@ -192,6 +192,7 @@ export class Chat {
     const settings = this.#settings();
     // A model that stands in on this device does not become the conversation's.
     if (settings && !isAlone) this.conversation.model = settings.model.id;
+    if (thinks(settings?.model)) this.conversation.thinks = wantsThinking(this.conversation);
     if (settings) new Answer(this.conversation, { ...withOptions(settings, this.conversation), ...once }).start();
     else keep(this.conversation);
     this.#showAll();
