@@ -78,7 +78,7 @@ public record ModelRecommendation(
                         ablest(fitting, purpose, TOLERABLE)
                                 .filter(other -> !other.equals(pick))
                                 .orElse(null),
-                        purpose == PURPOSES.getFirst() && pick.minutes() > FEW_MINUTES
+                        purpose == PURPOSES.getFirst() && pick.minutes() > 2 * FEW_MINUTES
                                 ? fitting.stream()
                                         .filter(other -> other.minutes() <= FEW_MINUTES)
                                         .findFirst()

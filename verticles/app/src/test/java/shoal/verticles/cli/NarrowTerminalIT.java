@@ -13,7 +13,8 @@ import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
 
 /** Each command that lists or explains keeps within 80 columns, also where machines, people and models have long names. */
-@Tag("promise")
+@Tag("deep")
+@Tag("demos")
 final class NarrowTerminalIT {
     private static final String MODEL = "a-publisher/stories-with-a-long-name-instruct-2507:q8_0";
 

@@ -220,7 +220,7 @@ final class PullTask {
         } catch (IOException failure) {
             throw new IOException(
                     name.shown() + " cannot be downloaded: "
-                            + failure.getMessage().replaceFirst("\\.$", "") + ". " + FETCH_EACH,
+                            + String.valueOf(failure.getMessage()).replaceFirst("\\.$", "") + ". " + FETCH_EACH,
                     failure);
         }
     }

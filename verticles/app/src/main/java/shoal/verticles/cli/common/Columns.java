@@ -22,6 +22,9 @@ public final class Columns {
     /** Prose in a narrower column is hard to read, so long names give way first. */
     private static final int PROSE_WIDTH = 16;
 
+    /** One such name must not squeeze all other rows. */
+    private static final int LONG_NAME = 32;
+
     private Columns() {}
 
     public static String of(TerminalSize screen, List<List<String>> rows) {
@@ -47,6 +50,8 @@ public final class Columns {
         int[] words =
                 widest(cells, cell -> words(cell).mapToInt(Columns::width).max().orElse(0));
         narrow(widths, screen, column -> shortened.contains(column) ? LEAST_WIDTH : Integer.MAX_VALUE);
+        int[] usual = widest(cells, cell -> words(cell).anyMatch(word -> width(word) > LONG_NAME) ? 0 : width(cell));
+        narrow(widths, screen, column -> Math.max(usual[column], PROSE_WIDTH));
         narrow(widths, screen, column -> Math.max(words[column], PROSE_WIDTH));
         narrow(widths, screen, _ -> PROSE_WIDTH);
         narrow(widths, screen, column -> Math.min(words[column], PROSE_WIDTH));
@@ -88,8 +93,9 @@ public final class Columns {
     private static String row(List<List<String>> cells, int[] widths, int edge) {
         var lines = new ArrayList<>(List.of(""));
         int start = 0;
+        int top = 0;
         for (int column = 0; column < widths.length; start += widths[column++] + GAP) {
-            int line = 0;
+            int line = top;
             for (String text : cells.get(column)) {
                 int at = Math.clamp(edge - width(text), 0, start);
                 while (line < lines.size() && !lines.get(line).isEmpty() && width(lines.get(line)) + GAP > at) {
@@ -101,6 +107,7 @@ public final class Columns {
                 if (line == lines.size()) {
                     lines.add("");
                 }
+                top = text.equals(cells.get(column).getFirst()) ? line : top;
                 lines.set(line, lines.get(line) + " ".repeat(at - width(lines.get(line))) + text);
                 line++;
             }

@@ -59,11 +59,19 @@ final class NamedFiles {
 
     /** Each file once, in the message's order. */
     static List<Mention> in(Environment environment, String question) {
-        return Stream.of(ENDING, OTHER_ENDING)
+        List<Mention> all = Stream.of(ENDING, OTHER_ENDING)
                 .flatMap(ending -> ending.matcher(question).results().limit(MAX_NAMES))
                 .sorted(Comparator.comparingInt(MatchResult::start))
                 .flatMap(ending -> mention(environment, question, ending).stream())
                 .distinct()
+                .toList();
+        // A message may give a path once, and the bare name afterwards.
+        return all.stream()
+                .filter(each -> !(each instanceof Held held
+                        && held.isBare()
+                        && all.stream()
+                                .anyMatch(other -> other instanceof Sent sent
+                                        && sent.file().endsWith(held.typed()))))
                 .toList();
     }
 
