@@ -125,7 +125,7 @@ async function read(answer, stream, onProgress) {
     unseen: firstSeen ? history.indexOf(firstSeen) : undefined,
     note: dotted(
       shoal && usage && describe(shoal, usage.completion_tokens),
-      warnings.find(({ code }) => code === "short_context")?.message,
+      ...warnings.filter(({ code }) => ["short_context", "ignored"].includes(code)).map(({ message }) => message),
     ),
   });
 }

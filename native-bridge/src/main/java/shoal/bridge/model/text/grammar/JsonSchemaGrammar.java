@@ -8,7 +8,6 @@ import static shoal.bridge.model.text.grammar.SchemaValues.without;
 
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -34,7 +33,7 @@ public final class JsonSchemaGrammar {
     private final IdentityHashMap<Object, String> named = new IdentityHashMap<>();
 
     private final Consumer<String> unknownKeys;
-    private @Nullable Set<String> loose;
+    private @Nullable LooseKeywords loose;
     private int depth;
 
     JsonSchemaGrammar(SchemaRules rules, Consumer<String> unknownKeys) {
@@ -65,10 +64,10 @@ public final class JsonSchemaGrammar {
     @Internal
     public static Set<String> notEnforced(@Nullable Object schema) {
         var made = new JsonSchemaGrammar(new SchemaRules(), _ -> {});
-        var found = new LinkedHashSet<String>();
-        made.loose = found;
+        var keywords = new LooseKeywords();
+        made.loose = keywords;
         made.visit(SchemaDocument.read(schema));
-        return found;
+        return keywords.found();
     }
 
     /** Returns the name of the schema's rule. */
@@ -105,7 +104,7 @@ public final class JsonSchemaGrammar {
         Keywords.refuseUnsupported(schema);
         schema.keySet().stream().filter(Keywords::isUnknown).forEach(unknownKeys);
         if (loose != null) {
-            loose.addAll(LooseKeywords.of(schema));
+            loose.look(schema);
         }
         if (Boolean.TRUE.equals(schema.get("nullable"))) { // OpenAPI 3.0 has no type "null".
             Map<String, @Nullable Object> rest = without(schema, "nullable");

@@ -3,15 +3,15 @@ package shoal.bridge.model.text.grammar;
 import static shoal.bridge.model.text.grammar.SchemaValues.shortened;
 import static shoal.bridge.model.text.grammar.SchemaValues.without;
 
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 
-/** Names the keywords of one schema that its grammar takes, but does not enforce. Refusing them would fail ordinary requests. */
+/** Names the keywords of a schema that its grammar takes, but does not enforce. Refusing them would fail ordinary requests. */
 final class LooseKeywords {
     private static final List<String> NEVER_HELD = List.of(
             "contentEncoding", "contentMediaType", "contentSchema", "unevaluatedProperties", "unevaluatedItems");
@@ -20,10 +20,16 @@ final class LooseKeywords {
     private static final Set<String> FORMATS_WITHOUT_RULES =
             Set.of("int32", "int64", "uint32", "uint64", "float", "double", "password");
 
-    private LooseKeywords() {}
+    private final Set<String> loose = new LinkedHashSet<>();
 
-    static List<String> of(Map<String, @Nullable Object> schema) {
-        List<String> loose = new ArrayList<>();
+    /** Its budget bounds the comparisons of a whole document. */
+    private final SchemaMerger merger = new SchemaMerger();
+
+    Set<String> found() {
+        return loose;
+    }
+
+    void look(Map<String, @Nullable Object> schema) {
         NEVER_HELD.stream()
                 .filter(key -> schema.containsKey(key) && !Boolean.TRUE.equals(schema.get(key)))
                 .forEach(key -> loose.add("'" + key + "' is not enforced"));
@@ -39,17 +45,15 @@ final class LooseKeywords {
         schema.keySet().stream()
                 .filter(key -> Keywords.isUnknown(key) && !NEVER_HELD.contains(key))
                 .forEach(key -> loose.add("'" + shortened(key) + "' is not known, and is not enforced"));
-        return loose;
     }
 
-    private static boolean mayOverlap(Map<String, @Nullable Object> common, List<?> branches) {
-        var merger = new SchemaMerger();
+    private boolean mayOverlap(Map<String, @Nullable Object> common, List<?> branches) {
         try {
             for (int i = 0; i < branches.size(); i++) {
                 for (int j = 0; j < i; j++) {
                     Object both = Map.of("allOf", Arrays.asList(common, branches.get(i), branches.get(j)));
                     if (SchemaOptions.exist(both, merger)
-                            && SchemaOptions.of(both, merger).stream().anyMatch(one -> hasMembers(one, merger))) {
+                            && SchemaOptions.of(both, merger).stream().anyMatch(this::hasMembers)) {
                         return true;
                     }
                 }
@@ -61,7 +65,7 @@ final class LooseKeywords {
     }
 
     /** Tagged unions differ in the constant of a required property. */
-    private static boolean hasMembers(Map<String, @Nullable Object> option, SchemaMerger merger) {
+    private boolean hasMembers(Map<String, @Nullable Object> option) {
         return !(option.get("type") instanceof Object type
                         && SchemaValues.types(type).equals(List.of("object"))
                         && option.get("required") instanceof List<?> required

@@ -69,6 +69,9 @@ public record GenerationRequest(
                     prompts.size() + " prompts with n = " + samples + " are more than " + MAX_CHOICES
                             + " choices; send several requests");
         }
+        if (!(prompts.getFirst() instanceof JobMessage.Prompt.Chat)) {
+            SchemaInstruction.warnIfUnseen(body.path("response_format"), warnings);
+        }
         int logProbabilities = logProbabilities(body);
         return new GenerationRequest(
                 prompts.stream()

@@ -2,6 +2,7 @@ package shoal.verticles.api.generation;
 
 import java.util.List;
 import java.util.Set;
+import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -26,7 +27,7 @@ final class SchemaInstruction {
         String purpose = (format.has("json_schema") ? format.path("json_schema") : format)
                 .path("description")
                 .asString("");
-        if (purpose.isEmpty() && !hasWords(schema)) {
+        if (schema.isMissingNode() || purpose.isEmpty() && !hasWords(schema)) {
             return;
         }
         List<JsonNode> newestFirst = messages.valueStream().toList().reversed();
@@ -43,6 +44,13 @@ final class SchemaInstruction {
             parts.add(ImagePartTranslator.text(text));
         } else {
             message.put("content", content.asString("") + text);
+        }
+    }
+
+    /** A prompt that is no conversation is continued as it is. */
+    static void warnIfUnseen(JsonNode format, RequestWarnings warnings) {
+        if (hasWords(StructuredOutputParser.schemaOfFormat(format))) {
+            warnings.ignored("a schema's description", "only a chat shows it to the model, so put it into the prompt");
         }
     }
 

@@ -159,7 +159,12 @@ public final class RunCommand implements Callable<Integer> {
             throw new IOException(
                     model + " does not chat; it turns a text into a vector. Give one: shoal run " + model + " TEXT");
         }
-        JsonNode vector = swarm.call("/api/embed", fields.put("input", text)).at("/embeddings/0");
+        JsonNode reply = swarm.call("/api/embed", fields.put("input", text));
+        if (reply.path("warnings").findValuesAsString("code").contains("truncated")) {
+            environment.note("(the text is longer than this model reads, so the vector is of its first "
+                    + reply.path("prompt_eval_count") + " tokens)");
+        }
+        JsonNode vector = reply.at("/embeddings/0");
         out.println(settings.json ? fields.objectNode().set("embedding", vector) : vector);
         return CommandLine.ExitCode.OK;
     }
