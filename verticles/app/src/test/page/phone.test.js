@@ -799,7 +799,7 @@ test("a chat keeps its model, its answers name theirs, and chats are listed by d
 });
 
 test("a chat has its own instructions, thinking and draft, and a thought is ended on request", async () => {
-  desk.answers["/v1/models"] = { data: [{ id: "m", ready: true, capabilities: ["thinking"] }] };
+  desk.answers["/v1/models"] = { data: [{ id: "m", ready: true, capabilities: ["completion", "thinking"] }] };
   await open();
   const message = page.getByLabel("Message", { exact: true });
   await press("Instructions");

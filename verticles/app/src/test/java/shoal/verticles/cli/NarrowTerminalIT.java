@@ -21,11 +21,8 @@ final class NarrowTerminalIT {
     @Test
     void noLineIsLeftForTheTerminalToBreak(@TempDir Path directory) throws Exception {
         try (var home = Checkout.onSwitch(directory, Checkout.launcher())) {
-            Computer desk = home.on("desk")
-                    .up(Checkout.MODEL.toString(), "--no-port-mapping", "--name", "the-desk-in-the-living-room");
-            home.on("laptop")
-                    .join(desk.firstInvitation(), "--name", "annemaries-old-work-laptop")
-                    .awaitLine("the whole model is here");
+            Computer desk = home.on("living-room-mac").up(Checkout.MODEL.toString(), "--no-port-mapping");
+            home.on("annemaries-book").join(desk.firstInvitation()).awaitLine("the whole model is here");
             desk.command("cp", "stories-q8_0.gguf", MODEL, "--system", "You tell stories to children. ".repeat(5));
             desk.command("people", "add", "Annemarie-Charlotte", "--key");
             desk.command("run", MODEL, "Once", "--tokens", "1");
