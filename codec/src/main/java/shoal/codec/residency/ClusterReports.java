@@ -106,6 +106,10 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
         return waitsSinceNanos(file) != Long.MAX_VALUE;
     }
 
+    boolean hasWaited(String file, long millis) {
+        return demands(file).anyMatch(demand -> demand.waitedMillis() > millis);
+    }
+
     boolean isPinned(String file) {
         return models.get(file) instanceof Loadable model && model.pinned();
     }

@@ -33,6 +33,9 @@ final class WaitDiagnosis {
     /** An unloaded model is offered only if it leaves this part of the memory to its KV cache. */
     private static final double CACHE_SHARE = 0.2;
 
+    /** The steward plans a load within this time, unless something that this machine has not heard of is in the way. */
+    private static final long PLAN_MILLIS = 1000;
+
     private final MissingFileWatchdog files;
     private final Supplier<Inventory> inventory;
     private final Supplier<Map<NodeId, SwarmPicture.Seen>> machines;
@@ -134,7 +137,9 @@ final class WaitDiagnosis {
                                         && swarm.foremost(load).state() == Runner.State.LACKS_ROOM))
                 .min(Comparator.comparingLong(swarm::waitsSinceNanos))
                 .map(first -> RequestStatus.of(Kind.TURN, model.name(), List.of(swarm.name(first)), ""))
-                .orElse(null);
+                .orElseGet(() -> swarm.hasWaited(model.file(), PLAN_MILLIS)
+                        ? RequestStatus.of(Kind.TURN, model.name(), List.of(), "")
+                        : null);
     }
 
     private static RequestStatus forMemory(String name, Map<String, Load> plan, ClusterReports swarm) {

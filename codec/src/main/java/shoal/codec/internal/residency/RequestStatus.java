@@ -101,7 +101,9 @@ public record RequestStatus(Kind kind, String model, List<String> names, int cou
             case MEMORY ->
                 model + " waits for memory"
                         + (names.isEmpty() ? "" : ", until the running answers of " + listed(" and ") + " have ended");
-            case TURN -> model + " waits for its turn, which comes after that of " + listed(" and ");
+            case TURN ->
+                model + " waits for its turn"
+                        + (names.isEmpty() ? "" : ", which comes after that of " + listed(" and "));
             case SAME_WEIGHTS ->
                 model + " is loaded once " + listed(" and ") + ", which has the same weights, has left the memory";
             case FILES -> model + " waits for its files: " + detail;
