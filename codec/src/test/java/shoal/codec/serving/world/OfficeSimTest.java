@@ -55,7 +55,9 @@ final class OfficeSimTest {
         }
 
         void strike(SimHost host, Kind kind, int seconds) {
-            cluster.faults.begin(new Scenario.Fault(0, 1000 * seconds, kind, host.number, 0), host);
+            var fault = new Scenario.Fault(0, 1000 * seconds, kind, host.number, 0);
+            cluster.models.disturb(fault);
+            cluster.faults.begin(fault, host);
         }
 
         void awaitAnswers() {
