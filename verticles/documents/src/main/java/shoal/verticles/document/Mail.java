@@ -146,7 +146,8 @@ final class Mail {
         return switch (kind) {
             case "signed" -> part.getMimeType().endsWith("-signature");
             case "related" ->
-                part.getHeader().getField("Content-Location") != null
+                !"attachment".equals(part.getDispositionType())
+                                && part.getHeader().getField("Content-Location") != null
                         || part.getMimeType().equals("text/css")
                         || part.getMimeType().startsWith("image/")
                                 && part.getHeader().getField("Content-ID") instanceof Field id

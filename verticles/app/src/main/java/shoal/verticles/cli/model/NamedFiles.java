@@ -46,6 +46,10 @@ final class NamedFiles {
     private static final Pattern PRIVATE = Pattern.compile("(?i)(^|[/\\\\])\\.\\w|\\.(pem|key|env|p12|pfx|kdbx)$");
 
     private static final Pattern CLEARLY_A_PATH = Pattern.compile("(\\.{1,2}|~)[/\\\\]\\S|/[^\\s/]|[A-Za-z]:\\\\");
+
+    /** A name within a web address, or within another host's path, is not that of a file here. */
+    private static final Pattern ELSEWHERE = Pattern.compile("(://|\\w@[\\w.-]{1,80}:)[!-~]*+$");
+
     private static final String BEFORE_PATH = " \t\n\"'`‘“(<[=:,@";
     private static final int MAX_LENGTH = 300;
     private static final String PATH = "(\\S.{0," + MAX_LENGTH + "}?(?:" + ENDING + ")[\"'’”]?)";
@@ -98,10 +102,17 @@ final class NamedFiles {
                         isSent ? new Sent(file.toAbsolutePath().normalize(), isKnown) : new Held(typed, isBare));
             }
             if (CLEARLY_A_PATH.matcher(typed).lookingAt()
-                    && !typed.replace("\\ ", "").contains(" ")) {
-                break;
+                    && (!typed.replace("\\ ", "").contains(" ")
+                            || isQuoted(question, ending.end() - typed.length(), ending.end()))) {
+                return missing(environment, List.of(typed), ending, isKnown);
             }
         }
+        return missing(environment, paths, ending, isKnown);
+    }
+
+    /** @param paths the longest first */
+    private static Optional<Mention> missing(
+            Environment environment, List<String> paths, MatchResult ending, boolean isKnown) {
         return paths.reversed().stream()
                 .filter(typed -> CLEARLY_A_PATH.matcher(typed).lookingAt())
                 .findFirst()
@@ -112,6 +123,12 @@ final class NamedFiles {
                 .map(Missing::new);
     }
 
+    private static boolean isQuoted(String question, int start, int end) {
+        return start > 0
+                && end < question.length()
+                && (question.charAt(start - 1) + "" + question.charAt(end)).matches("''|\"\"|‘’|“”");
+    }
+
     private static boolean mayBegin(String question, int start) {
         if (start == 0) {
             return true;
@@ -119,6 +136,12 @@ final class NamedFiles {
         char before = question.charAt(start - 1);
         // What follows the scheme of an address would pass for a path, on Windows for one of another host.
         if (question.startsWith("//", start) || question.startsWith("\\ ", start - 2)) {
+            return false;
+        }
+        if (ELSEWHERE
+                .matcher(question)
+                .region(Math.max(0, start - MAX_LENGTH), start)
+                .find()) {
             return false;
         }
         // Chinese, Japanese and Thai have no spaces between their words.

@@ -45,6 +45,8 @@ class NamedFilesTest {
             What is in 'D/ann'\\''s.png' ~ ann's.png
             What is in D/At\\ 9.41\\ AM.png ~ At 9.41 AM.png
             What is D/.env for, and D/hosts? ~ held .env;held hosts
+            Is https://example.org/get?file=D/a.png or ann@host:D/a.png safe? ~ ^^
+            What is in '/gone/my D/a.png' ~ no a.png
             Is it and/or, e.g. at https://example.org/a.png? ~ ^^
             """)
     void findsTheFilesThatExist(String message, String names, @TempDir Path folder) throws IOException {
