@@ -211,7 +211,7 @@ final class GenerationExchange {
     }
 
     private ApiException failure(int index, JobMessage refusal) {
-        return shared.models().clusterView().explain(asError(index, refusal), model);
+        return shared.models().explain(asError(index, refusal), model);
     }
 
     private ApiException asError(int index, JobMessage refusal) {

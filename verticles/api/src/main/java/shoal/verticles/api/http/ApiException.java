@@ -26,9 +26,6 @@ public final class ApiException extends RuntimeException {
 
     private transient @Nullable RequestStatus wait;
 
-    /** Whether its cause lies here, whatever the model waits for. */
-    private boolean isOfThisMachine;
-
     private ApiException(
             int status,
             String code,
@@ -103,18 +100,8 @@ public final class ApiException extends RuntimeException {
                 overflow);
     }
 
-    public static ApiException shuttingDown() {
-        ApiException failure =
-                notReady("this machine is shutting down or restarting. Ask again shortly, or ask another machine");
-        failure.isOfThisMachine = true;
-        return failure;
-    }
-
     /** The same status and code, for a request that has failed since it waited for this. */
     public ApiException causedBy(RequestStatus cause) {
-        if (isOfThisMachine) {
-            return this;
-        }
         var explained = new ApiException(status, code, parameter, cause.sentence() + ".", overflow);
         explained.wait = cause;
         return explained;

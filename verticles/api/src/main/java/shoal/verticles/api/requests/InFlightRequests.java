@@ -23,6 +23,9 @@ public final class InFlightRequests {
 
     private static final int ID_LENGTH = 6;
 
+    private static final String ENDING =
+            "this machine is shutting down or restarting. Ask again shortly, or ask another machine";
+
     private static final String RETRY_SECONDS = "10";
 
     /** After so many cancellations the event loop serves others. */
@@ -49,7 +52,7 @@ public final class InFlightRequests {
                         .filter(each ->
                                 !(each.isResumable && next.withSuccessor().contains(each.servedFile)))
                         .toList();
-        return cancel(vertx, ending, ApiException.shuttingDown(), _ -> {}).map(count);
+        return cancel(vertx, ending, ApiException.notReady(ENDING), _ -> {}).map(count);
     }
 
     /**
@@ -77,7 +80,7 @@ public final class InFlightRequests {
     public void requireOpen(BiConsumer<String, String> headers) {
         if (!isOpen()) {
             headers.accept("Retry-After", RETRY_SECONDS);
-            throw ApiException.shuttingDown();
+            throw ApiException.notReady(ENDING);
         }
     }
 

@@ -258,9 +258,7 @@ public final class ModelRouter {
                             .onComplete(
                                     done::tryComplete,
                                     failure -> done.tryFail(
-                                            failure instanceof ApiException known
-                                                    ? clusterView.explain(known, model)
-                                                    : failure));
+                                            failure instanceof ApiException known ? explain(known, model) : failure));
                 }));
     }
 
@@ -458,5 +456,10 @@ public final class ModelRouter {
                             () -> Buffer.buffer(
                                     JsonMapper.shared().writeValueAsBytes(body.put("model", model.file()))));
         }
+    }
+
+    /** As {@link ClusterStateView#explain}, unless this machine shuts down, which is then the cause. */
+    public ApiException explain(ApiException failure, ModelCard model) {
+        return requests.isOpen() ? clusterView.explain(failure, model) : failure;
     }
 }

@@ -3,6 +3,7 @@ package shoal.verticles.cli.common;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.IntUnaryOperator;
 import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
@@ -36,8 +37,8 @@ public final class Columns {
         return screen.columns() < Integer.MAX_VALUE
                 ? of(screen, rows)
                 : rows.stream()
-                        .map(row -> ErrorLine.printable(
-                                format.formatted(row.toArray()).stripTrailing()))
+                        .map(row -> ErrorLine.printable(String.format(Locale.ROOT, format, row.toArray())
+                                .stripTrailing()))
                         .collect(Collectors.joining(System.lineSeparator()));
     }
 
