@@ -16,7 +16,7 @@ import { anyOf } from "./signals.js";
 
 const LOOK_UP_MILLIS = 30_000;
 /** A stream that waits says so every 10 s. */
-const SILENCE_MILLIS = 25_000;
+export const SILENCE_MILLIS = 25_000;
 /** One that waits for other machines to fetch layers speaks only when there is news, so its silence may last so many times longer. */
 const AFTER_A_REASON = 5;
 /** A kept answer's stream beats every second. Other requests prove nothing, since another machine may answer under the same name. */

@@ -1,6 +1,6 @@
 // Brings the model that this device keeps, and then hands it on to other tabs while the page is open.
 
-import { ask, credentials, insist, Refusal, reasonOf } from "./api.js";
+import { ask, credentials, insist, Refusal, reasonOf, SILENCE_MILLIS } from "./api.js";
 import { iceOptions } from "./ice.js";
 import { amendCopy, copy, copyNews, inTurn, keptHash, noteLoss, onWanted, withPieces } from "./kept-model.js";
 import { meetTabs } from "./lobby.js";
@@ -89,7 +89,7 @@ async function inSwarm({ model, state }, signal, work) {
  * Fails if the download stands still, so that it begins anew with what it has, at whichever machine answers.
  * @param {P2PSwarm} swarm
  * @param {AbortSignal} signal
- * @param {number} patience
+ * @param {number} patience how many times the usual silence it bears
  * @returns {Promise<boolean>} false if there is no room
  */
 async function download(swarm, signal, patience) {
@@ -97,7 +97,7 @@ async function download(swarm, signal, patience) {
   let timer = 0;
   function grown() {
     clearTimeout(timer);
-    timer = window.setTimeout(() => stalled.abort(new Error(STALLED)), patience);
+    timer = window.setTimeout(() => stalled.abort(new Error(STALLED)), patience * SILENCE_MILLIS);
   }
   try {
     const either = anyOf(signal, stalled.signal, line.signal);

@@ -182,7 +182,8 @@ final class FailoverIT {
     }
 
     private static Stream<String> said(Stream<String> lines) {
-        return lines.flatMap(line -> SAID.matcher(line).results().map(MatchResult::group));
+        return lines.filter(line -> !line.startsWith(":"))
+                .flatMap(line -> SAID.matcher(line).results().map(MatchResult::group));
     }
 
     /** Asks in every way at once, and lets something happen as soon as the first answer is under way. */
