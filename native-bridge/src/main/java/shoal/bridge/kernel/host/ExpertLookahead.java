@@ -16,13 +16,16 @@ import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 
 /**
- * Predicts which experts a layer will choose, by running its router early on the residual stream: once while the
- * previous layer computes its experts, and once before the layer's attention. A prediction only triggers a prefetch,
+ * Predicts which experts a layer will choose, by running its router early on the residual stream: while each of the
+ * layers just before it computes its experts, and before the layer's attention. A prediction only triggers a prefetch,
  * and never changes the real choice.
  */
 final class ExpertLookahead {
     /** A longer batch needs nearly all experts, so predicting from its last rows suffices. */
     private static final int MOST_ROWS = 32;
+
+    /** A guess from two layers before gives a slow source twice the time. Each further one fetches more in vain. */
+    private static final int LAYERS_AHEAD = 2;
 
     /** @param norm makes the router's input from the residual stream; null where a family does that otherwise */
     private record Gate(
@@ -61,7 +64,7 @@ final class ExpertLookahead {
     }
 
     private final Map<Op, Guess> beforeOp = new IdentityHashMap<>();
-    private final Map<Op, Guess> duringExperts = new IdentityHashMap<>();
+    private final Map<Op, List<Guess>> duringExperts = new IdentityHashMap<>();
     private final Map<Op, List<Guess>> judgedBy = new IdentityHashMap<>();
     private final Map<Integer, HostBuffer> inputs = new HashMap<>();
     private final Map<Integer, HostBuffer> logits = new HashMap<>();
@@ -73,6 +76,7 @@ final class ExpertLookahead {
         this.slots = slots;
         this.operations = operations;
         this.products = products;
+        var earlier = new ArrayList<Op>();
         int previous = -1;
         for (int at = 0; at < body.size(); at++) {
             Gate gate = gate(body.subList(previous + 1, at), body.get(at));
@@ -80,8 +84,9 @@ final class ExpertLookahead {
                 continue;
             }
             List<Guess> guesses = new ArrayList<>();
-            if (previous >= 0) {
-                guesses.add(duringExperts.computeIfAbsent(body.get(previous), _ -> new Guess(gate)));
+            for (Op experts : earlier.subList(Math.max(0, earlier.size() - LAYERS_AHEAD), earlier.size())) {
+                guesses.add(new Guess(gate));
+                duringExperts.computeIfAbsent(experts, _ -> new ArrayList<>()).add(guesses.getLast());
             }
             Op.RmsNorm norm = gate.norm();
             for (Op op : body.subList(previous + 1, at)) {
@@ -94,6 +99,7 @@ final class ExpertLookahead {
                 }
             }
             judgedBy.put(body.get(at), guesses);
+            earlier.add(body.get(at));
             previous = at;
         }
     }
@@ -142,7 +148,7 @@ final class ExpertLookahead {
     /** Notes the router's real choice, after the chosen experts have been requested. */
     void routed(Op experts, float[] choices, int rows) {
         judgedBy.getOrDefault(experts, List.of()).forEach(guess -> guess.learn(choices, rows - 1));
-        guess(duringExperts.get(experts), rows);
+        duringExperts.getOrDefault(experts, List.of()).forEach(guess -> guess(guess, rows));
     }
 
     private void guess(@Nullable Guess guess, int batchRows) {
