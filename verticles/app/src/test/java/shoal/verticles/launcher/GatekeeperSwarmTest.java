@@ -72,7 +72,7 @@ class GatekeeperSwarmTest {
             swarm.node("node", 0, "compute.expertBytes=1000000");
             startCoordinator(swarm);
             assertEquals(
-                    "{'paging':true,'clusters':[{'name':'sea','by':'rule','chance':1.0}],'experts':1}",
+                    "{'paging':true,'clusters':[{'name':'sea','by':'rule','chance':1.0}],'experts':1,'likely':[{'layer':1,'expert':2}]}",
                     post("/v1/shoal/prefetch", "{'messages':[{'content':'A Blue Whale sw'}]}")
                             .toString()
                             .replace('"', '\''));

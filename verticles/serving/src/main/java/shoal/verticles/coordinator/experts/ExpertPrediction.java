@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -58,6 +59,7 @@ public final class ExpertPrediction {
     private static final int MOST_REQUESTS = 1000;
 
     private static final int MOST_ANNOUNCED = 1 << 14;
+    private static final int MOST_TOLD = 1024;
     private static final int LAST_TOKENS = 1024;
     private static final int SHOWN_EXPERTS = 8;
 
@@ -124,6 +126,12 @@ public final class ExpertPrediction {
                     "clusters",
                     read.choices().stream().map(ExpertPrediction::describe).toList());
             told.put("experts", read.experts().size());
+            told.put(
+                    "likely",
+                    read.experts().stream()
+                            .limit(MOST_TOLD)
+                            .map(id -> new TreeMap<>(Map.of("layer", id.layer(), "expert", id.expert())).reversed())
+                            .toList());
             return new ExpertPredictorQuery.ExpertPredictorReport(told);
         });
     }
