@@ -1,7 +1,9 @@
 // Shards between Shoal's own peers: JSON on the channel `control`, and the bytes on `bulk`. docs/embed/BROWSER.md lists the messages.
 
 import { Bitfield, isIndex } from "./bitfield.js";
-import { concat, fromLatin1, toLatin1, wordAt, words } from "./bytes.js";
+import { concat, fromLatin1, fromText, toLatin1, toText, wordAt, words } from "./bytes.js";
+import { Credit } from "./credit.js";
+import { parseJson } from "./socket.js";
 import { Uploader } from "./upload.js";
 
 /**
@@ -13,6 +15,8 @@ import { Uploader } from "./upload.js";
  */
 
 const HEAD = 8;
+/** In place of a shard's index, this begins a piece of a prefill. */
+const STATE = 2 ** 32 - 1;
 const MAX_RUN = 256;
 const MAX_HAVES = 4096;
 
@@ -21,6 +25,7 @@ export class Bulk {
   receivedAt = 0;
   /** @type {{count: unknown, shardSize: unknown} | undefined} How the peer cuts the content. */
   #theirs;
+  #channel;
   #say;
   #library;
   #changed;
@@ -34,15 +39,35 @@ export class Bulk {
    * @param {(message: object) => void} say sends on the control channel
    * @param {Library} library
    * @param {() => void} changed is told when the peer has more to give
+   * @param {(message: Json) => void} stated is given each piece of a prefill, with its bytes as `data`
    */
-  constructor(channel, say, library, changed) {
+  constructor(channel, say, library, changed, stated) {
+    this.#channel = channel;
     this.#say = say;
+    this.credit = new Credit(say);
     this.#library = library;
     this.#changed = changed;
     this.uploader = new Uploader(channel, library, ({ index, offset }, bytes) =>
       channel.send(concat([words(index, offset), bytes])),
     );
-    channel.onMessage((data) => typeof data === "string" || this.#chunk(data));
+    channel.onMessage((data) => {
+      if (typeof data === "string") return;
+      this.credit.received(data.length);
+      if (wordAt(data, 0) !== STATE) return this.#chunk(data);
+      const end = HEAD + wordAt(data, 4);
+      stated({ ...parseJson(toText(data.subarray(HEAD, end))), type: "inference_state", data: data.subarray(end) });
+    });
+  }
+
+  /**
+   * Sends a piece of a prefill, and resolves when more should be sent.
+   * @param {object} head
+   * @param {Bytes} bytes
+   */
+  sendState(head, bytes) {
+    const json = fromText(JSON.stringify(head));
+    this.#channel.send(concat([words(STATE, json.length), json, bytes]));
+    return this.#channel.room();
   }
 
   /** Whether the peer serves this way. A node may cut its file differently from a foreign torrent; then the wire does. */
@@ -103,7 +128,7 @@ export class Bulk {
   }
 
   /** @param {Json} message */
-  handle({ type, shardIndex, shardIndices, count = 1, shardSize, bits }) {
+  handle({ type, shardIndex, shardIndices, count = 1, shardSize, bits, bytes }) {
     if (type === "bitfield") {
       if (typeof bits !== "string" || !/^[\w+/]*=*$/.test(bits)) throw new Error("its bitfield is malformed");
       this.pieces = new Bitfield(fromLatin1(atob(bits)));
@@ -115,6 +140,8 @@ export class Bulk {
     } else if (type === "want") {
       if (!isIndex(shardIndex, Infinity) || !isIndex(count, MAX_RUN + 1)) throw new Error("its request is malformed");
       for (let index = shardIndex; index < shardIndex + count; index++) this.#serve(index);
+    } else if (type === "credit" && typeof bytes === "number") {
+      this.#channel.allow(bytes);
     } else if (type === "cancel") {
       this.uploader.cancel(({ index }) => index === shardIndex);
     } else if (type === "reject" && isIndex(shardIndex, Infinity)) {

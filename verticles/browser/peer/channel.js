@@ -25,6 +25,8 @@ export class Channel {
   /** @type {(() => void)[]} */
   #waiting = [];
   #maySend;
+  #sent = 0;
+  #credit = Infinity;
 
   /**
    * @param {RTCDataChannel} channel
@@ -74,6 +76,12 @@ export class Channel {
     else this.#flush();
   }
 
+  /** @param {number} bytes since the channel opened; no message begins beyond them */
+  allow(bytes) {
+    this.#credit = bytes;
+    this.#flush();
+  }
+
   /**
    * Resolves when more should be sent, and never if the channel closes first.
    * @returns {Promise<void>}
@@ -90,9 +98,10 @@ export class Channel {
     if (!this.#maySend) return;
     while (channel.readyState === "open" && this.#queue.length > 0) {
       const [message] = this.#queue;
-      if (channel.bufferedAmount + message.length > BUFFER) return;
+      if (this.#sent >= this.#credit || channel.bufferedAmount + message.length > BUFFER) return;
       this.#queue.shift();
       this.#queued -= message.length;
+      this.#sent += message.length;
       try {
         if (typeof message === "string") channel.send(message);
         else channel.send(message);

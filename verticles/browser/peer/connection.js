@@ -133,6 +133,23 @@ export class Connection {
     clearTimeout(this.#timer);
     this.wire = this.#wrap(channel, this.initiator);
     this.onOpen();
+    // Only Chromium has userAgentData. The connection also works with the small buffers.
+    if ("userAgentData" in navigator) this.#enlargeBuffers().catch(() => {});
+  }
+
+  /**
+   * Chromium gives the socket of a data channel room for 56 packets, which overflows when its reader pauses for 5 ms.
+   * SCTP then halves its rate, or stands still for seconds. A socket that might carry video gets 1 MiB, and keeps that
+   * when the offer is taken back. The other side sees nothing of it.
+   */
+  async #enlargeBuffers() {
+    const video = this.#rtc.addTransceiver("video", { direction: "inactive" });
+    try {
+      await this.#rtc.setLocalDescription();
+      await this.#rtc.setLocalDescription({ type: "rollback" });
+    } finally {
+      video.stop();
+    }
   }
 
   /**

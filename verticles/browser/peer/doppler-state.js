@@ -3,11 +3,14 @@
 import { SwarmError } from "./errors.js";
 
 /**
- * @import { DopplerCache, DopplerPipeline, DopplerStateOptions, PrefillRequest, StatePart } from "./index.js"
+ * @import { DopplerCache, DopplerPipeline, DopplerStateOptions }  from "./index.js"
+ * @import { PrefillChoice, PrefillRequest, StatePart } from "./index.js"
  */
 
 const PAGE = 16;
 const PART_TOKENS = 512;
+/** In q8_0, so many numbers share a scale of two bytes. */
+const BLOCK = 32;
 /** WebGPU's flags, which TypeScript does not declare. */
 const [MAP_READ, COPY_SRC, COPY_DST] = [1, 4, 8];
 
@@ -56,6 +59,38 @@ function eachNumber({ numHeads, headDim, kvSize }, count, { interleavedKeys }, v
  * @param {number} count of positions
  */
 const pagedLength = ({ kvSize }, count) => 2 * kvSize * PAGE * Math.ceil(count / PAGE);
+
+/**
+ * @param {DopplerCache} cache
+ * @param {number} count of positions
+ * @param {Uint8Array<ArrayBuffer>} bytes
+ * @param {string} type
+ * @returns {ArrayLike<number> | undefined} nothing if the bytes are too few or too many
+ */
+function numbersOf(cache, count, bytes, type) {
+  const length = pagedLength(cache, count);
+  if (type !== "q8_0") {
+    const Floats = floatsOf(type);
+    return bytes.length === length * Floats.BYTES_PER_ELEMENT ? new Floats(bytes.slice().buffer) : undefined;
+  }
+  if (bytes.length !== (length / BLOCK) * (BLOCK + 2)) return undefined;
+  const numbers = new Float32Array(length);
+  const levels = new Int8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let from = 0, to = 0; to < length; ) {
+    // A page's keys come first, and interleave the blocks of its positions. Its values do not.
+    const lanes = Math.floor(to / (PAGE * cache.kvSize)) % 2 ? 1 : PAGE;
+    for (let lane = 0; lane < lanes; lane++) {
+      const scale = fromHalf(bytes[from + 2 * lane] | (bytes[from + 2 * lane + 1] << 8));
+      for (let i = lane; i < BLOCK * lanes; i += lanes) numbers[to + i] = scale * levels[from + 2 * lanes + i];
+    }
+    from += lanes * (BLOCK + 2);
+    to += lanes * BLOCK;
+  }
+  return numbers;
+}
+
+/** @param {number} bits of a finite F16 that is not negative. Older browsers lack Float16Array. */
+const fromHalf = (bits) => (bits < 1024 ? bits : (1024 + (bits & 1023)) * 2 ** ((bits >> 10) - 1)) / 2 ** 24;
 
 /**
  * @param {GPUDevice} device
@@ -111,22 +146,22 @@ export const dopplerPrefill = (pipeline, options = {}) =>
 
 /**
  * @param {DopplerPipeline} pipeline
- * @param {PrefillRequest} request
+ * @param {PrefillRequest | PrefillChoice} request
  * @param {AsyncIterable<StatePart>} parts
  * @param {DopplerStateOptions} options
  */
 export async function dopplerPrefix(pipeline, { tokens, cacheType = "f16" }, parts, options = {}) {
-  const [Own, Sent] = [floatsOf(plainCache(pipeline).kvDtype), floatsOf(cacheType)];
+  const Own = floatsOf(plainCache(pipeline).kvDtype);
   const { device } = pipeline.gpuContext;
   pipeline.reset();
   const cache = pipeline.kvCache.clone();
   const misfit = new SwarmError("malformed", "The peer's state does not fit this model. Read the prompt here.");
   try {
-    for await (const { layer, snapshot, first, end, bytes } of parts) {
+    for await (const { layer, snapshot, first, end, bytes, cacheType: sent = String(cacheType) } of parts) {
       const count = end - first;
       const follows = !snapshot && cache.layers[layer]?.seqLen === first && count > 0 && end <= tokens.length;
-      if (!follows || bytes.length !== pagedLength(cache, count) * Sent.BYTES_PER_ELEMENT) throw misfit;
-      const pages = new Sent(bytes.slice().buffer);
+      const pages = follows && numbersOf(cache, count, bytes, sent);
+      if (!pages) throw misfit;
       const [keys, values] = [new Own(count * cache.kvSize), new Own(count * cache.kvSize)];
       eachNumber(cache, count, options, (at, key, value) => {
         keys[at] = pages[key];

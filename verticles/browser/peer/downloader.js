@@ -37,6 +37,8 @@ const MIN_WINDOW = 512 * KIB;
 const RUN = 2 * MIB;
 /** Only a shard this small is asked of a second peer at the end. */
 const MAX_DUPLICATE = 4 * MIB;
+/** A shard that is waited for queues behind the guessed ones, so only so many, or so many bytes of them, are under way. */
+const MOST_GUESSED = { shards: 2, bytes: 128 * KIB };
 const OVERDUE_MS = 1000;
 const MAX_STALLS = 3;
 const LONGEST_REST_MS = 60_000;
@@ -204,6 +206,8 @@ export class Downloader {
     for (const wanted of [this.urgent, this.ahead]) {
       for (const index of wanted) {
         if (supply.bytes >= supply.window) return;
+        const busy = supply.asked.size >= MOST_GUESSED.shards && supply.bytes >= MOST_GUESSED.bytes;
+        if (wanted === this.ahead && busy) return;
         if (this.#suits(supply, index)) this.#ask(supply, index);
       }
     }

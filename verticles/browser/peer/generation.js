@@ -1,6 +1,6 @@
 // Remote generation over the control channel. The peer that answers reads the prompt.
 
-import { fromText, KIB, MIB, randomBytes, toHex } from "./bytes.js";
+import { fromText, KIB, MIB, randomBytes, toHex, toLatin1 } from "./bytes.js";
 import { quoted, reasonOf, SwarmError, seconds } from "./errors.js";
 import { fields } from "./socket.js";
 
@@ -43,6 +43,7 @@ export class Offer {
 export class Generations {
   #say;
   #room;
+  #bulk;
   #offer;
   #prefills;
   /** @type {Map<unknown, (message: Json) => void>} */
@@ -53,9 +54,11 @@ export class Generations {
   /**
    * @param {(message: object) => void} say
    * @param {() => Promise<void>} room resolves when more should be said
+   * @param {import("./bulk.js").Bulk} bulk
    * @param {{offer?: Offer, prefills?: import("./prefill-offer.js").PrefillOffer}} offers
    */
-  constructor(say, room, { offer, prefills }) {
+  constructor(say, room, bulk, { offer, prefills }) {
+    this.#bulk = bulk;
     this.#room = room;
     this.#prefills = prefills;
     this.#say = say;
@@ -89,7 +92,10 @@ export class Generations {
     let wake = () => {};
     const abort = () => wake();
     /** @param {Json | undefined} message */
-    const sizeOf = (message) => (typeof message?.data === "string" ? message.data.length : 0);
+    const sizeOf = (message) => {
+      const data = message?.data;
+      return typeof data === "string" || data instanceof Uint8Array ? data.length : 0;
+    };
     this.#asked.set(requestId, (message) => {
       unreadData += sizeOf(message);
       if (inbox.push(message) > MAX_UNREAD) throw new Error("it sends tokens without end");
@@ -150,11 +156,13 @@ export class Generations {
     const running = new AbortController();
     const { signal } = running;
     const ended = new Promise((resolve) => signal.addEventListener("abort", resolve));
-    /** @param {object} answer */
-    const send = async (answer) => {
+    /** @type {import("./prefill-offer.js").Send} */
+    const send = async (answer, bytes) => {
       signal.throwIfAborted();
-      this.#say({ ...answer, requestId });
-      await Promise.race([this.#room(), ended]);
+      const head = { ...answer, requestId };
+      const isOnBulk = bytes && message.bulk === true;
+      if (!isOnBulk) this.#say({ ...head, data: bytes && btoa(toLatin1(bytes)) });
+      await Promise.race([isOnBulk ? this.#bulk.sendState(head, bytes) : this.#room(), ended]);
     };
     this.#answering.set(requestId, running);
     await this.#prefills.answer(message, send, signal);

@@ -19,13 +19,15 @@ interface TensorSpan {
 export type Expert = number | { layer: number; expert: number };
 
 export interface ExpertStats {
-  /** Experts that were here when `ensureExpert` asked for them. */
+  /** Experts that were here when `ensureExpert` or `shardLoader` asked for them. */
   hits: number;
-  /** Those that `prefetchExperts` had named, and that had not arrived. */
+  /** Those that were expected, and had not arrived. */
   late: number;
   misses: number;
   /** Shards that have made way for others. */
   evictions: number;
+  /** Fetched ahead, and dropped before any use. */
+  wastedBytes: number;
 }
 
 export interface Options {
@@ -132,6 +134,14 @@ export interface ReadOptions {
   wait?: boolean;
 }
 
+export interface ShardOptions extends ReadOptions {
+  /**
+   * Takes a request for an expert's shard as the router's choice: it counts in the stats, and the rest of that expert and
+   * those that have often followed it are fetched ahead. `shardLoader` sets it.
+   */
+  learn?: boolean;
+}
+
 export interface GenerationRequest {
   modelId?: string;
   /** A text to continue. */
@@ -163,11 +173,18 @@ export interface GenerationOptions {
   timeoutMs?: number;
 }
 
+export type CacheType = "f32" | "f16" | "q8_0";
+
 export interface PrefillRequest {
   /** Token ids of the swarm's model. Leave the last one out: the page computes it, and so gets its logits. */
   tokens: ArrayLike<number>;
   /** How keys and values travel: "f16". */
-  cacheType?: "f32" | "f16" | "q8_0";
+  cacheType?: CacheType;
+}
+
+/** Names all types that the page can use. The smallest one that the peer has for the model travels. */
+export interface PrefillChoice extends Omit<PrefillRequest, "cacheType"> {
+  cacheType: CacheType[];
 }
 
 export type Prefill = (request: PrefillRequest, signal: AbortSignal) => AsyncIterable<StatePart>;
@@ -191,6 +208,8 @@ export interface StatePart {
   snapshot: boolean;
   first: number;
   end: number;
+  /** `prefill` sets it. */
+  cacheType?: CacheType;
   bytes: Uint8Array<ArrayBuffer>;
 }
 
@@ -234,7 +253,7 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
   /** Waits until the metadata is known and what was stored is verified. */
   getContent(): Promise<Content>;
   /** Fetches one shard before all others. */
-  requestShard(index: number, options?: ReadOptions): Promise<Uint8Array<ArrayBuffer>>;
+  requestShard(index: number, options?: ShardOptions): Promise<Uint8Array<ArrayBuffer>>;
   /** Waits while no peer has a shard. Fails with "full" when there is no room. The signal pauses it. */
   downloadAll(
     onProgress?: (downloaded: number, total: number) => void,
@@ -249,7 +268,7 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
 
   /**
    * Resolves when the shards of these experts are kept, all at once. The swarm must be made from a manifest. Where room
-   * is short, the experts that were used longest ago make way; "full" means that the pinned ones leave too little.
+   * is short, the least used experts make way; "full" means that the pinned ones leave too little.
    */
   ensureExpert(experts: Expert | Expert[], options?: ReadOptions): Promise<void>;
   /** Begins to fetch these experts in their order, after all that is waited for. It replaces the last prediction. */
@@ -274,7 +293,7 @@ export class P2PSwarm extends Emitter<SwarmEvents> {
   /** Asks the fastest peer, then the next, then the fallback. Each goes on from the text that has come so far. */
   generate(request: GenerationRequest, options?: GenerationOptions): AsyncGenerator<Token>;
   /** Has the nearest node, or tab, read a prompt. Fails with "unavailable" when the page should read it itself. */
-  prefill(request: PrefillRequest, options?: PrefillOptions): AsyncGenerator<StatePart>;
+  prefill(request: PrefillRequest | PrefillChoice, options?: PrefillOptions): AsyncGenerator<StatePart>;
 
   /** Connects two tabs without a server: give `offer` to the other's `answerOffer`, and its result to `accept`. */
   createOffer(): Promise<{ offer: string; accept(answer: string): void }>;
@@ -332,7 +351,7 @@ export interface TransportRequest {
   timeoutMs?: number;
 }
 
-/** For Doppler's `setCustomShardLoader`. A torrent's swarm needs the manifest, to know each shard's file. */
+/** For Doppler's `setCustomShardLoader`. Only a torrent's swarm takes the manifest, to know each shard's file. */
 export function shardLoader(swarm: P2PSwarm, manifest?: Manifest): (index: number) => Promise<Uint8Array<ArrayBuffer>>;
 
 /** For Doppler's `p2p.transport`. It reports a miss where no peer has the shard, and Doppler goes on by HTTP. */
@@ -359,6 +378,7 @@ export interface DopplerCache {
 /** What this module uses of the result of Doppler's `createPipeline`. */
 export interface DopplerPipeline {
   kvCache: DopplerCache;
+  expertWeights?: Map<string, unknown>;
   gpuContext: { device: GPUDevice };
   modelConfig: { layerTypes?: string[] | null };
   reset(): void;
@@ -370,13 +390,22 @@ export interface DopplerStateOptions {
   interleavedKeys?: boolean;
 }
 
+/** The manifest with the `groups` by which Doppler finds an expert's shards. Its own converter leaves them out. */
+export function withExpertGroups<M extends Manifest>(manifest: M): M;
+
+/**
+ * Lets Doppler 0.5.1 run a Mixtral, and ask again for an expert that its own cache has dropped. It defines the global
+ * `ctx` if there is none, since Doppler's loader fails without.
+ */
+export function dopplerPaging(pipeline: DopplerPipeline): void;
+
 /** For `offerPrefill`. Each prompt resets the pipeline, so it must not generate meanwhile. */
 export function dopplerPrefill(pipeline: DopplerPipeline, options?: DopplerStateOptions): Prefill;
 
 /** Makes the parts of a prefill into a prefix for Doppler's `generateWithPrefixKV`. Destroy its `cache` afterwards. */
 export function dopplerPrefix(
   pipeline: DopplerPipeline,
-  request: PrefillRequest,
+  request: PrefillRequest | PrefillChoice,
   parts: AsyncIterable<StatePart>,
   options?: DopplerStateOptions,
 ): Promise<{ cache: DopplerCache; seqLen: number; tokens: number[] }>;

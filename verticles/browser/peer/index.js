@@ -1,5 +1,5 @@
 export { clearStorage } from "./disk.js";
-export { p2pTransport, shardLoader } from "./doppler.js";
+export { dopplerPaging, p2pTransport, shardLoader, withExpertGroups } from "./doppler.js";
 export { dopplerPrefill, dopplerPrefix } from "./doppler-state.js";
 export { SwarmError } from "./errors.js";
 export { getShardsForExpert } from "./experts.js";

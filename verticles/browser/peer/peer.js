@@ -72,8 +72,12 @@ export class Peer {
     this.#connection = connection;
     this.#host = host;
     this.wire = metadata && new Wire(channel, library, metadata, host.peerId, changed);
-    this.bulk = shoal && new Bulk(shoal.bulk, say, library, changed);
-    this.generations = shoal && new Generations(say, () => shoal.control.room(), host);
+    if (shoal) {
+      const bulk = new Bulk(shoal.bulk, say, library, changed, (message) => this.generations?.handle(message));
+      this.bulk = bulk;
+      /** @type {Generations | undefined} */
+      this.generations = new Generations(say, () => shoal.control.room(), bulk, host);
+    }
     connection.onClose.push((reason) => {
       for (const part of [this.wire, this.bulk, this.generations]) part?.close(reason);
     });
@@ -86,6 +90,7 @@ export class Peer {
       models: this.#host.offer?.models ?? [],
       prefills: Boolean(this.#host.prefills),
     });
+    this.bulk?.credit.grant();
     this.bulk?.sendBitfield();
     this.#connection.shoal?.control.onMessage((data) => this.#handle(parseJson(data)));
     this.wire?.listen();
@@ -210,6 +215,7 @@ export class Peer {
 
   /** @param {number} millis */
   #timed(millis) {
+    this.bulk?.credit.timed(millis);
     this.#roundTrips = [...this.#roundTrips, millis].slice(-ROUND_TRIPS);
   }
 

@@ -1,6 +1,6 @@
 // This tab reads prompts for its peers, and answers as a node does.
 
-import { KIB, MIB, toLatin1 } from "./bytes.js";
+import { KIB, MIB } from "./bytes.js";
 import { reasonOf } from "./errors.js";
 
 /**
@@ -8,10 +8,10 @@ import { reasonOf } from "./errors.js";
  * @import { Json } from "./socket.js"
  * @import { Bytes } from "./bytes.js"
  *
- * @typedef {(message: object) => Promise<void>} Send resolves when the channel has room for more
+ * @typedef {(message: object, bytes?: Bytes) => Promise<void>} Send resolves when the channel has room for more
  */
 
-/** In base64, a piece fits a message of 64 KiB. */
+/** A piece fits a message of 64 KiB, also in base64. */
 const PIECE = 45 * KIB;
 const MAX_PROBE = 4 * MIB;
 const DEFAULT_MAX_TOKENS = 4096;
@@ -60,7 +60,7 @@ export class PrefillOffer {
     for await (const { bytes, ...head } of this.#settings.prefill({ tokens, cacheType }, signal)) {
       await sendPart(head, bytes, send);
     }
-    await send({ type: "inference_state", finished: true });
+    await send({ type: "inference_state", finished: true }, new Uint8Array());
   }
 }
 
@@ -71,7 +71,7 @@ export class PrefillOffer {
  */
 async function sendPart(head, bytes, send) {
   for (let offset = 0; offset < bytes.length; offset += PIECE) {
-    const data = btoa(toLatin1(bytes.subarray(offset, offset + PIECE)));
-    await send({ ...head, type: "inference_state", size: bytes.length, offset, data });
+    const piece = bytes.subarray(offset, offset + PIECE);
+    await send({ ...head, type: "inference_state", size: bytes.length, offset }, piece);
   }
 }

@@ -3,7 +3,7 @@
 import { Bitfield, isIndex } from "./bitfield.js";
 import { Downloader } from "./downloader.js";
 import { reasonOf, SwarmError } from "./errors.js";
-import { ExpertCache } from "./experts.js";
+import { ExpertCache } from "./expert-cache.js";
 
 /**
  * @import { Bytes } from "./bytes.js"
@@ -93,7 +93,9 @@ export class Shards {
   async take(index, bytes, origin) {
     const hash = await this.#verify(index, bytes);
     if (!hash) return false;
-    const kept = this.here.has(index) || (await this.#store.put(index, bytes, () => this.#evict()));
+    const isWanted = () => origin === "local" || this.downloader.wantsAll || this.#waiting.has(index);
+    const kept = this.here.has(index) || (await this.#store.put(index, bytes, () => this.#evict(index, isWanted())));
+    if (!isWanted()) this.experts.prefetched(index, kept);
     this.#note(index, origin, hash, kept);
     const waiters = [...(this.#waiting.get(index) ?? [])];
     for (const [i, { resolve }] of waiters.entries()) resolve(i === 0 ? bytes : bytes.slice());
@@ -117,7 +119,7 @@ export class Shards {
     if (!isIndex(index, count)) throw new RangeError(`There is no shard ${index}; they are 0 to ${count - 1}.`);
     signal?.throwIfAborted();
     if (this.here.has(index)) {
-      this.experts.used(index);
+      this.experts.touch(index);
       const bytes = await this.read({ index, offset: 0, size: this.content.sizeOf(index) }).catch(() => undefined);
       return bytes ?? this.get(index, patient, signal);
     }
@@ -210,14 +212,18 @@ export class Shards {
     this.here.add(index);
     this.count++;
     this.bytes += size;
-    this.experts.used(index);
+    this.experts.touch(index);
     this.#host.kept(index, origin);
     if (this.isComplete) this.#endAll();
   }
 
-  /** Nothing goes while all shards are wanted, since it would be fetched again at once. */
-  #evict() {
-    const index = this.downloader.wantsAll ? undefined : this.experts.takeVictim();
+  /**
+   * Nothing goes while all shards are wanted, since it would be fetched again at once.
+   * @param {number} newcomer
+   * @param {boolean} isWanted now, and not only expected
+   */
+  #evict(newcomer, isWanted) {
+    const index = this.downloader.wantsAll ? undefined : this.experts.takeVictim(newcomer, isWanted);
     if (index !== undefined) {
       this.#drop(index);
       this.#host.evicted(index);

@@ -126,10 +126,12 @@ export class P2PSwarm extends Emitter {
 
   /**
    * @param {number} index
-   * @param {Api.ReadOptions} options
+   * @param {Api.ShardOptions} options
    */
-  async requestShard(index, { signal, wait = false } = {}) {
-    return (await this.#ready(signal)).get(index, wait, signal);
+  async requestShard(index, { signal, wait = false, learn = false } = {}) {
+    const shards = await this.#ready(signal);
+    if (learn) shards.experts.requested(index);
+    return shards.get(index, wait, signal);
   }
 
   /**
@@ -245,7 +247,7 @@ export class P2PSwarm extends Emitter {
       corrupt: shards?.corrupt ?? 0,
       uploaded: this.getPeers().reduce((sum, peer) => sum + peer.uploaded, this.#uploadedBefore),
       relayed: this.#relay.total,
-      experts: { hits: 0, late: 0, misses: 0, evictions: 0, ...shards?.experts.stats },
+      experts: { hits: 0, late: 0, misses: 0, evictions: 0, wastedBytes: 0, ...shards?.experts.stats },
     };
   }
 
@@ -261,7 +263,7 @@ export class P2PSwarm extends Emitter {
   }
 
   /**
-   * @param {Api.PrefillRequest} request
+   * @param {Api.PrefillRequest | Api.PrefillChoice} request
    * @param {Api.PrefillOptions} options
    */
   prefill(request, options = {}) {

@@ -4,6 +4,7 @@ import { decode, encode } from "./bencode.js";
 import { Bitfield, isIndex } from "./bitfield.js";
 import { concat, equal, fromHex, fromText, KIB, MIB, toHex, wordAt, words } from "./bytes.js";
 import { CHUNK } from "./channel.js";
+import { MAX_WINDOW } from "./credit.js";
 import { BLOCK, HASH } from "./merkle.js";
 import { Uploader } from "./upload.js";
 
@@ -27,7 +28,7 @@ const HASH_HEAD = HASH + 16;
 const MAX_MESSAGE = 256 * KIB;
 const MAX_REQUEST = 128 * KIB;
 const MAX_INFO = 32 * MIB;
-const MAX_IN_FLIGHT = 250;
+const MAX_IN_FLIGHT = MAX_WINDOW / BLOCK;
 const KEEP_ALIVE_MS = 30_000;
 
 export class Wire {

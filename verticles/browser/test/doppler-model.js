@@ -21,19 +21,39 @@ const NAMES = {
   ffn_gate: "mlp.gate_proj",
   ffn_up: "mlp.up_proj",
   ffn_down: "mlp.down_proj",
+  ffn_gate_inp: "block_sparse_moe.gate",
 };
+const EXPERT_NAMES = { ffn_gate_exps: "w1", ffn_down_exps: "w2", ffn_up_exps: "w3" };
+/** An expert of the tests' mixture then lies in several shards, and shares some with its neighbours. */
+const MIXTURE_SHARD = 2 ** 18;
 
-/** Writes a Llama's GGUF file in F32 as the checkpoint that it came from. Doppler takes no tokenizer from a GGUF file. */
+/** A checkpoint has each expert's matrices together, and a GGUF file each matrix's experts. */
+function unstacked(tensors) {
+  const named = tensors.flatMap((tensor) => {
+    const [, layer, kind] = tensor.name.match(/^(?:blk\.(\d+)\.)?(\w+)\.weight$/);
+    const prefix = layer ? `model.layers.${layer}.` : "";
+    if (!EXPERT_NAMES[kind]) return { ...tensor, kind, name: `${prefix}${NAMES[kind]}.weight` };
+    const [columns, rows, experts] = tensor.shape;
+    const size = tensor.size / experts;
+    return Array.from({ length: experts }, (_, expert) => ({
+      name: `${prefix}block_sparse_moe.experts.${expert}.${EXPERT_NAMES[kind]}.weight`,
+      shape: [columns, rows],
+      offset: tensor.offset + expert * size,
+      size,
+    }));
+  });
+  return named.sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/** Writes a Llama's or Mixtral's GGUF file in F32 as the checkpoint that it came from. Doppler takes no tokenizer from a GGUF file. */
 export function writeCheckpoint(gguf, folder) {
   const bytes = new Uint8Array(readFileSync(gguf));
   const { config, metadata, tensors } = parseGGUFHeader(bytes.buffer);
   const headSize = config.embeddingLength / config.attentionHeadCount;
   const header = {};
   let end = 0;
-  const data = tensors.map(({ name, shape, offset, size }) => {
-    const [, layer, kind] = name.match(/^(?:blk\.(\d+)\.)?(\w+)\.weight$/);
-    const full = `${layer ? `model.layers.${layer}.` : ""}${NAMES[kind]}.weight`;
-    header[full] = { dtype: "F32", shape: shape.toReversed(), data_offsets: [end, end + size] };
+  const data = unstacked(tensors).map(({ name, kind, shape, offset, size }) => {
+    header[name] = { dtype: "F32", shape: shape.toReversed(), data_offsets: [end, end + size] };
     end += size;
     if (!/attn_[qk]/.test(kind)) return bytes.subarray(offset, offset + size);
     // GGUF interleaves the two halves of each head's rows.
@@ -66,6 +86,8 @@ export function writeCheckpoint(gguf, folder) {
       num_attention_heads: config.attentionHeadCount,
       num_key_value_heads: config.attentionHeadCountKV,
       max_position_embeddings: config.contextLength,
+      num_local_experts: metadata["llama.expert_count"],
+      num_experts_per_tok: metadata["llama.expert_used_count"],
       vocab_size: vocab.length,
       rope_theta: config.ropeFreqBase,
       tie_word_embeddings: false,
@@ -93,6 +115,10 @@ function recipeFor(model) {
     logitInputScale: 1,
     tieWordEmbeddings: model.tie_word_embeddings,
   });
+  if (model.num_local_experts) {
+    recipe.sharding = { shardSizeBytes: MIXTURE_SHARD };
+    inference.ffn.branchMode = "moe";
+  }
   session.kvcache.kvDtype = "f32";
   const kernel = (file) => ({ kernel: file, entry: "main", digest: `sha256:${DIGESTS[`${file}#main`]}` });
   const attention = { ...kernel("attention_streaming.wgsl"), precision: { kvDtype: "f32" } };
@@ -108,4 +134,24 @@ export function convert(checkpoint, folder) {
   const words = [checkpoint, "--config", "recipe.json", "--output-dir", folder, "--workers", "1"];
   execFileSync(process.execPath, [`${doppler}tools/convert-safetensors-node.js`, ...words]);
   return json(`${folder}/manifest.json`);
+}
+
+/** Runs in a tab: loads Doppler with the swarm as its only source of shards. */
+export async function loadDoppler([manifest, runtimeConfig]) {
+  // Doppler's subgroup kernels give wrong sums with SwiftShader's four lanes, and its others compile only with the feature.
+  const [{ has }, { requestDevice }] = [GPUSupportedFeatures.prototype, GPUAdapter.prototype];
+  GPUSupportedFeatures.prototype.has = function (name) {
+    return name !== "subgroups" && has.call(this, name);
+  };
+  GPUAdapter.prototype.requestDevice = function (wish) {
+    return requestDevice.call(this, { ...wish, requiredFeatures: ["subgroups"] });
+  };
+  const { createPipeline } = await import("/node_modules/doppler-gpu/src/generation/index.js");
+  const { shardLoader } = await import("/peer/index.js");
+  const loadTokenizerJson = async () => (await fetch("/files/rdrr/tokenizer.json")).json();
+  window.pipeline = await createPipeline(manifest, {
+    runtimeConfig,
+    storage: { loadShard: shardLoader(swarm), loadTokenizerJson },
+  });
+  window.greedy = { temperature: 0, repetitionPenalty: 1, useChatTemplate: false };
 }

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { convert, writeCheckpoint } from "./doppler-model.js";
+import { convert, loadDoppler, writeCheckpoint } from "./doppler-model.js";
 import * as lab from "./lab.js";
 import { Tab, until } from "./lab.js";
 
@@ -36,23 +36,6 @@ after(async () => {
   assert.deepEqual(Tab.errors, []);
 });
 
-/** Runs in a tab: loads Doppler with the swarm as its only source of shards. */
-async function loadDoppler(manifest) {
-  // Doppler's subgroup kernels give wrong sums with SwiftShader's four lanes, and its others compile only with the feature.
-  const [{ has }, { requestDevice }] = [GPUSupportedFeatures.prototype, GPUAdapter.prototype];
-  GPUSupportedFeatures.prototype.has = function (name) {
-    return name !== "subgroups" && has.call(this, name);
-  };
-  GPUAdapter.prototype.requestDevice = function (wish) {
-    return requestDevice.call(this, { ...wish, requiredFeatures: ["subgroups"] });
-  };
-  const { createPipeline } = await import("/node_modules/doppler-gpu/src/generation/index.js");
-  const { shardLoader } = await import("/peer/index.js");
-  const loadTokenizerJson = async () => (await fetch("/files/rdrr/tokenizer.json")).json();
-  window.pipeline = await createPipeline(manifest, { storage: { loadShard: shardLoader(swarm), loadTokenizerJson } });
-  window.greedy = { temperature: 0, repetitionPenalty: 1, useChatTemplate: false };
-}
-
 /** Runs in a tab: has a peer of a swarm read the tokens, and goes on from its state. */
 async function decodeAfter([name, from, request, rest, maxTokens]) {
   const { dopplerPrefix } = await import("/peer/index.js");
@@ -83,7 +66,7 @@ test("Doppler generates what Shoal does, from shards that another tab gave", asy
   await taker.join(manifest, { ...options, remotePrefill: true });
   await lab.introduce(taker, giver);
   await taker.run(() => swarm.downloadAll());
-  await taker.run(loadDoppler, manifest);
+  await taker.run(loadDoppler, [manifest]);
   const { bySource, size } = await taker.stats();
   assert.equal(bySource.tab, size);
 
@@ -104,7 +87,7 @@ test("Doppler generates what Shoal does, from shards that another tab gave", asy
 });
 
 test("after another tab's prefill, the text is that of its own", async () => {
-  await giver.run(loadDoppler, manifest);
+  await giver.run(loadDoppler, [manifest]);
   const request = { tokens, cacheType: "f32" };
   const { text, tokensRead } = await taker.run(decodeAfter, ["swarm", "tab", request, LAST_WORD, maxTokens]);
   assert.equal(text, own);
@@ -132,5 +115,22 @@ test("after a node's prefill too, if the keys are put in Doppler's order", async
     [magnet, { trackers, quotaBytes: 0, remotePrefill: true, ...lab.PATIENT }],
   );
   await until(() => taker.run(() => nodes.getFastestPeer()?.kind === "node"));
-  assert.equal((await taker.run(decodeAfter, ["nodes", "node", { tokens }, LAST_WORD, maxTokens])).text, own);
+  for (const cacheType of [undefined, ["f32", "q8_0"]]) {
+    const { text } = await taker.run(decodeAfter, ["nodes", "node", { tokens, cacheType }, LAST_WORD, maxTokens]);
+    assert.equal(text, own);
+  }
+  const types = (name, from) =>
+    taker.run(
+      ([name, from, request]) =>
+        Array.fromAsync(window[name].prefill(request, { from, timeoutMs: 600_000 }), (part) => part.cacheType),
+      [name, from, { tokens, cacheType: ["f32", "q8_0"] }],
+    );
+  assert.deepEqual(new Set(await types("nodes", "node")), new Set(["q8_0"]), "the smallest type travels");
+  assert.deepEqual(new Set(await types("swarm", "tab")), new Set(["f32"]), "Doppler has no q8_0 to give");
+});
+
+test("a tab reads a prompt for one of an earlier version", async () => {
+  await lab.tamper(taker, lab.asEarlierVersion);
+  const request = { tokens, cacheType: "f32" };
+  assert.equal((await taker.run(decodeAfter, ["swarm", "tab", request, LAST_WORD, maxTokens])).text, own);
 });

@@ -72,7 +72,7 @@ test("experts come from the tabs that have them, and a prefetched one is a hit",
   await tab.run(() => swarm.ensureExpert(4));
   await assert.rejects(ensureInTurn(tab, [7]), /No peer or web seed gives shard/);
   const { experts, bySource, bytes } = await tab.stats();
-  assert.deepEqual(experts, { hits: 1, late: 1, misses: 2, evictions: 0 });
+  assert.deepEqual(experts, { hits: 1, late: 1, misses: 2, evictions: 0, wastedBytes: 0 });
   assert.equal(bySource.tab, bytes);
 });
 
@@ -80,7 +80,7 @@ for (const [place, room] of [
   ["OPFS", { quotaBytes: 5 * SHARD, memoryBytes: 0 }],
   ["memory", { quotaBytes: 0, memoryBytes: 5 * SHARD }],
 ]) {
-  test(`in ${place}, the expert that was used longest ago makes way, but no pinned one and not the trunk`, async () => {
+  test(`in ${place}, the least used expert makes way, but no pinned one and not the trunk`, async () => {
     const tab = await join({ webSeeds, ...room });
     await tab.run(async () => void (await swarm.requestShard(0)));
     await tab.run((hot) => swarm.pinExperts(hot), first(0));
@@ -89,6 +89,41 @@ for (const [place, room] of [
     await assert.rejects(ensureInTurn(tab, [first(4, 5, 6, 7)]), /no room for these experts/);
   });
 }
+
+test("an often used expert outlives a sweep, and a wrong guess counts as waste", async () => {
+  const tab = await join({ webSeeds, quotaBytes: 0, memoryBytes: 3 * SHARD });
+  await ensureInTurn(tab, first(0, 0, 0, 1, 2, 3, 4));
+  assert.deepEqual(await held(tab), [1, 4, 5]);
+  await tab.run((guess) => swarm.prefetchExperts(guess), first(7));
+  await until(async () => (await held(tab)).includes(8));
+  await tab.run(() => swarm.prefetchExperts([]));
+  await ensureInTurn(tab, first(5));
+  assert.equal((await tab.stats()).experts.wastedBytes, files[8].size);
+});
+
+test("a prediction that is larger than the room keeps its likeliest experts, and leaves room for the router", async () => {
+  const [giver, tab] = [await join({ webSeeds }), await join({ quotaBytes: 0, memoryBytes: 3 * SHARD })];
+  await giver.run(() => swarm.downloadAll());
+  await lab.introduce(tab, giver);
+  await tab.run((guess) => swarm.prefetchExperts(guess), first(0, 1, 2, 3, 4, 5, 6));
+  await tab.until(({ experts }) => experts.wastedBytes > 0);
+  await ensureInTurn(tab, first(7));
+  assert.deepEqual(await held(tab), [1, 2, 8]);
+});
+
+test("the shard loader learns which expert follows, and fetches it ahead", async () => {
+  const tab = await join({ webSeeds, quotaBytes: 0, memoryBytes: 6 * SHARD });
+  const load = (...indices) =>
+    tab.run(async (all) => {
+      const loader = (await import("/peer/index.js")).shardLoader(swarm);
+      for (const index of all) await loader(index);
+    }, indices);
+  await load(1, 12, 2, 3, 4, 1, 12);
+  for (let turn = 0; turn < 4; turn++) await ensureInTurn(tab, [first(4, 5, 6, 7), { layer: 1, expert: 0 }]);
+  assert(!(await held(tab)).includes(12));
+  await load(1);
+  await until(async () => (await held(tab)).includes(12));
+});
 
 test("a peer hears that an expert has gone, and what is left after much paging survives a reload", async () => {
   const room = { quotaBytes: 5 * SHARD, memoryBytes: 0 };

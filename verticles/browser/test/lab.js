@@ -2,7 +2,7 @@
 // Run them through offline.sh. SHOAL_CHROMIUM is the browser, and SHOAL_COMMAND the program as a JSON list of words.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execSync, spawn } from "node:child_process";
 import { createCipheriv, createHash } from "node:crypto";
 import { once } from "node:events";
 import { createReadStream, existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -234,6 +234,31 @@ export class Child {
 
 export const shoal = (...words) => new Child([...JSON.parse(process.env.SHOAL_COMMAND), ...words]);
 
+/** Puts a distance between all peers of WebRTC. The bench names the cable's program in SHOAL_CABLE. */
+export async function startLink(roundTripMs) {
+  const cable = new Child([...JSON.parse(process.env.SHOAL_CABLE), "near", "far", `${roundTripMs / 2}`]);
+  await cable.says(/^plugged in$/);
+  shell(`echo 1 >/proc/sys/net/ipv4/conf/far/accept_local
+    ip link set far address 02:00:00:00:00:01 up
+    ip link set near up
+    ip neighbour add ${HOST} lladdr 02:00:00:00:00:01 dev near
+    ip route add ${HOST} dev near table 100
+    ip rule add pref 1 iif lo ipproto udp lookup 100
+    ip rule add pref 2 lookup local
+    ip rule del pref 0`);
+}
+
+/** Limits what the connected nodes send on that link. Their sockets are bound to the address, and Chromium's are not. */
+export function limitNodes(mbit) {
+  shell(`tc qdisc add dev near root handle 1: htb
+    tc class add dev near parent 1: classid 1:1 htb rate ${mbit}mbit burst 16k cburst 16k quantum 1514
+    for port in $(ss -Hlun src ${HOST} | awk '{ sub(/.*:/, "", $4); print $4 }'); do
+      tc filter add dev near parent 1: protocol ip u32 match ip sport $port 0xffff flowid 1:1
+    done`);
+}
+
+const shell = (script) => execSync(`set -e; PATH=$PATH:/usr/sbin:/sbin; ${script}`);
+
 /** coturn, with credentials from a shared secret. */
 export async function startRelay(secret) {
   const flags = `-n --listening-ip=${HOST} --relay-ip=${HOST} --use-auth-secret --static-auth-secret=${secret} --realm=lab
@@ -276,6 +301,9 @@ export const rationed = (offers, folder = "/peer") => `import("${folder}/peer.js
     return has.call(this, index) && (${offers})(this.kind, index);
   };
 })`;
+
+/** For tamper: asks for a prefill as the module of 0.6 does, which takes it in base64. */
+export const asEarlierVersion = (data) => (typeof data === "string" ? data.replace(',"bulk":true', "") : data);
 
 /** For tamper: flips the last bit of every long message. */
 export function corrupt(data) {

@@ -68,6 +68,25 @@ test("a tab takes a magnet link's file from a tab, and hands it on", async () =>
   assert.equal((await second.stats()).uploaded, file.size);
 });
 
+test("a tab sends no more than its credit, and all to an earlier version, which grants none", async () => {
+  const giver = await seeder(lab.PATIENT);
+  const stingy = await taker({ trackers: [], ...lab.PATIENT }, source);
+  await tamper(stingy, (data) => (String(data).includes('"credit"') ? '{"type":"credit","bytes":100000}' : data));
+  await lab.introduce(stingy, giver);
+  await stingy.begin();
+  await stingy.until(({ bytes }) => bytes >= 2 * PIECE);
+
+  const earlier = await taker({ trackers: [], peerExchange: false, ...lab.PATIENT }, source);
+  await tamper(earlier, (data) => (String(data).includes('"credit"') ? undefined : data));
+  await lab.introduce(earlier, giver);
+  await earlier.finish(file);
+  assert.equal((await stingy.stats()).bytes, 2 * PIECE);
+  const sockets = () => execFileSync("ss", ["--udp", "--all", "--memory", "--processes"], { encoding: "utf8" });
+  await until(() =>
+    Array.from(sockets().matchAll(/chrom.*\s+skmem:\(r\d+,rb(\d+)/g)).some(([, size]) => size > 400_000),
+  );
+});
+
 test("webtorrent in Chromium takes from a tab and gives to one", async () => {
   const first = await seeder();
   const { hash } = await lab.takeWithWebTorrent(browser, site, magnet, trackers);

@@ -1001,7 +1001,8 @@ class HouseTest {
                         "verticles.environment",
                         "verticles.testbed",
                         "verticles.quic",
-                        "verticles.torrent.tcp"),
+                        "verticles.torrent.tcp",
+                        "verticles.torrent.webrtc"),
                 alone(
                         "Netty's buffers",
                         under("io.netty.buffer"),

@@ -57,6 +57,14 @@ final class BrowserIT {
         run("doppler.test.js", Checkout.MODEL.toString());
     }
 
+    @Test
+    @Tag("tab-models")
+    void dopplerRunsAMixtureWithHalfOfItsExpertsAtAnotherTab() throws Exception {
+        run(
+                "mixture.test.js",
+                PublishedModels.shared("models/stories-moe-q8_0.gguf").toString());
+    }
+
     private static void requireCoturn() {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/turnserver")), "coturn is not installed");
     }

@@ -32,6 +32,14 @@ final class NoisyCable {
                         .start(() -> carry(other, one, new Lane(otherDevice.hashCode()))));
     }
 
+    /** For the scripts of verticles/browser/test: DEVICE DEVICE MILLISECONDS delays each way until the process is killed. */
+    static void main(String[] words) throws IOException, InterruptedException {
+        var cable = new NoisyCable(words[0], words[1]);
+        cable.become(Conditions.of(0, Long.parseLong(words[2])));
+        IO.println("plugged in");
+        cable.close();
+    }
+
     void become(Conditions next) {
         conditions = next;
     }

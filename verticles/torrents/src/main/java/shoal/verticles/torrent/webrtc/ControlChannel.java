@@ -21,7 +21,7 @@ final class ControlChannel {
     private static final int BULK_ID = 101;
 
     private final Rtc.Channel control;
-    private final Rtc.Channel bulk;
+    private final CreditedChannel bulk;
     private final Swarm swarm;
     private final Tabs tabs;
     private final Consumer<String> end;
@@ -35,12 +35,12 @@ final class ControlChannel {
 
     ControlChannel(Rtc.Connection connection, Swarm swarm, Tabs tabs, Consumer<String> end) {
         control = connection.agreed("control", CONTROL_ID, false);
-        bulk = connection.agreed("bulk", BULK_ID, true);
+        bulk = new CreditedChannel(connection.agreed("bulk", BULK_ID, true));
         this.swarm = swarm;
         this.tabs = tabs;
         this.end = end;
         generations = new TabGenerations(tabs.offer(), swarm.name(), this::say);
-        prefill = new TabPrefill(tabs.offer(), this::piecesRoot, this::say);
+        prefill = new TabPrefill(tabs.offer(), this::piecesRoot, this::say, bulk);
     }
 
     private @Nullable Hash256 piecesRoot() {
@@ -89,6 +89,7 @@ final class ControlChannel {
         if (uploads != null) {
             uploads.close();
         }
+        bulk.allow(Long.MAX_VALUE); // The channel fails what waits, and so its senders free their buffers.
     }
 
     private Future<Void> say(JsonNode message) {
@@ -116,6 +117,7 @@ final class ControlChannel {
             case "hello" -> isTab = message.path("kind").stringValue("").equals("tab");
             case "ping" -> say(Json.message("pong").put("id", message.path("id").asLong(0)));
             case "want" -> uploads().want(message);
+            case "credit" -> bulk.allow(message.path("bytes").asLong(Long.MAX_VALUE));
             case "cancel" -> uploads().cancel(message);
             case "inference_request" -> generations.request(message, size);
             case "inference_prefill" -> prefill.begin(message);

@@ -186,6 +186,7 @@ final class NativeConnection implements Rtc.Connection {
             if (!isDescribed) {
                 isDescribed = true;
                 String sdp = open.getLocalDescription().sdp;
+                RtcSocketBuffers.enlarge(sdp);
                 rtc.tell(() -> described.tryComplete(sdp));
             }
         });

@@ -16,15 +16,18 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Translates between one tab's control channel and a node that prefills its prompt, for one prompt at a time
+ * Translates between one tab's channels and a node that prefills its prompt, for one prompt at a time
  * (docs/embed/BROWSER.md).
  */
 final class TabPrefill {
     private static final int MAX_ID_LENGTH = 64;
     private static final int MAX_TYPE_LENGTH = 8;
 
-    /** In base64 a piece stays within the 64 KiB at which channels are fastest. */
-    private static final int PIECE_BYTES = 45 << 10;
+    /** In base64 a piece stays within the size at which channels are fastest. */
+    private static final int TEXT_PIECE_BYTES = 45 << 10;
+
+    /** In place of a shard's index, this begins a piece on the bulk channel. */
+    private static final int STATE = -1;
 
     /** The node is paused while so many pieces wait for the channel. */
     private static final int MOST_UNSENT = 64;
@@ -32,7 +35,11 @@ final class TabPrefill {
     private final TabGenerations.@Nullable Offer offer;
     private final Supplier<@Nullable Hash256> model;
     private final Channel say;
+    private final Rtc.Channel bulk;
     private @Nullable Request running;
+
+    /** Of all requests, so that a tab that cancels and asks anew without reading cannot fill the memory. */
+    private int unsent;
 
     /** Sends a message to the tab. The future completes when the channel has taken it. */
     interface Channel {
@@ -40,7 +47,8 @@ final class TabPrefill {
     }
 
     /** @param model the pieces root of the swarm's file, or null while that is unknown */
-    TabPrefill(TabGenerations.@Nullable Offer offer, Supplier<@Nullable Hash256> model, Channel say) {
+    TabPrefill(TabGenerations.@Nullable Offer offer, Supplier<@Nullable Hash256> model, Channel say, Rtc.Channel bulk) {
+        this.bulk = bulk;
         this.offer = offer;
         this.model = model;
         this.say = say;
@@ -55,7 +63,7 @@ final class TabPrefill {
         Hash256 root = model.get();
         if (offer == null || root == null) {
             refuse(id, "it does not compute for tabs; its operator can set webrtc.generate");
-        } else if (!offer.places().take(this)) {
+        } else if (unsent > 2 * MOST_UNSENT || !offer.places().take(this)) {
             refuse(id, "it is busy");
         } else {
             running = new Request(id, offer.generator().reader(root));
@@ -69,6 +77,7 @@ final class TabPrefill {
         if (request == null || !request.isMeant(message)) {
             return;
         }
+        request.isOnBulk = message.path("bulk").booleanValue(false);
         if (!message.has("tokens")) {
             request.send(
                     new PrefillMessage.AskProbe(Json.integer(message, "bytes", 1, PrefillMessage.MAX_PROBE_BYTES)));
@@ -110,7 +119,7 @@ final class TabPrefill {
     private final class Request {
         private final String id;
         private final Future<FrameStream> node;
-        private int unsent;
+        private boolean isOnBulk;
 
         Request(String id, Future<FrameStream> node) {
             this.id = id;
@@ -149,7 +158,7 @@ final class TabPrefill {
             }
             switch (PrefillMessage.of(frame)) {
                 case PrefillMessage.Offer made ->
-                    tell(message("inference_offer")
+                    say.send(message("inference_offer")
                             .put("order", made.kind().order())
                             .put("cacheType", made.kind().cache())
                             .put("msPerToken", made.nanosPerToken() / 1e6)
@@ -171,7 +180,7 @@ final class TabPrefill {
                                     .put("end", block.end())
                                     .put("size", block.size()));
                 case PrefillMessage.End _ -> {
-                    tell(message("inference_state").put("finished", true));
+                    tell(message("inference_state").put("finished", true), ByteBuffer.allocate(0));
                     close();
                 }
                 case PrefillMessage.Ask _, PrefillMessage.AskProbe _, PrefillMessage.Read _ ->
@@ -184,24 +193,36 @@ final class TabPrefill {
         }
 
         private void inPieces(ByteBuffer bytes, long offset, ObjectNode head) {
-            for (int at = 0; at < bytes.remaining(); at += PIECE_BYTES) {
-                byte[] piece =
-                        Frame.copy(bytes.slice(bytes.position() + at, Math.min(PIECE_BYTES, bytes.remaining() - at)));
-                tell(head.deepCopy()
-                        .put("offset", offset + at)
-                        .put("data", Base64.getEncoder().encodeToString(piece)));
+            ByteBuffer own = bytes.slice();
+            int step = isOnBulk ? Rtc.CHUNK : TEXT_PIECE_BYTES;
+            for (int at = 0; at < own.limit(); at += step) {
+                tell(head.deepCopy().put("offset", offset + at), own.slice(at, Math.min(step, own.limit() - at)));
             }
         }
 
-        private void tell(JsonNode message) {
-            if (++unsent == MOST_UNSENT) {
+        private void tell(ObjectNode head, ByteBuffer piece) {
+            if (++unsent >= MOST_UNSENT) {
                 node.result().pause();
             }
-            say.send(message).onComplete(_ -> {
-                if (--unsent == MOST_UNSENT / 2) {
-                    node.result().resume();
+            send(head, piece).onComplete(_ -> {
+                if (--unsent == MOST_UNSENT / 2 && running != null) {
+                    running.node.onSuccess(FrameStream::resume);
                 }
             });
+        }
+
+        private Future<Void> send(ObjectNode head, ByteBuffer piece) {
+            if (!isOnBulk) {
+                return say.send(head.put("data", Base64.getEncoder().encodeToString(Frame.copy(piece))));
+            }
+            ByteBuffer json = Json.bytes(head);
+            return bulk.send(
+                    ByteBuffer.allocate(2 * Integer.BYTES)
+                            .putInt(STATE)
+                            .putInt(json.remaining())
+                            .flip(),
+                    json,
+                    piece);
         }
     }
 }
