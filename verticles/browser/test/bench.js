@@ -9,6 +9,7 @@ import { bare, MIB, makeFile, Tab } from "./lab.js";
 /** webtorrent is faster with large pieces than with Shoal's 64 KiB, so it gets a torrent of its own. */
 const RIVAL_PIECE = MIB;
 const STALL_MS = 15_000;
+const ROUND_TRIP_MS = 20;
 
 /** Both run in a tab, and return times since the page began to load. Both keep the file in OPFS. */
 const TAKERS = {
@@ -98,16 +99,20 @@ async function race(mib, rounds) {
     },
     [file.name, { announce: [forTabs.url], pieceLength: RIVAL_PIECE }],
   );
-  await run("tab to tab", [
+  const tabs = [
     { ...ours, seeder: "shoal-peer", tracker: forTabs.url },
     { ...theirs, tracker: forTabs.url },
-  ]);
+  ];
+  await run("tab to tab", tabs);
+  await lab.startLink(ROUND_TRIP_MS);
+  await run(`tab to tab, ${ROUND_TRIP_MS} ms apart`, tabs);
   await browser.close();
   process.exit();
 }
 
 const [first, ...rest] = process.argv.slice(2);
 if (first === "seed") {
-  const options = { announce: [rest[1]], pieceLength: RIVAL_PIECE };
+  // Where its own offers cross a tab's, webtorrent drops both connections.
+  const options = { announce: [rest[1]], pieceLength: RIVAL_PIECE, getAnnounceOpts: () => ({ numwant: 0 }) };
   (await lab.startWebTorrent()).seed(rest[0], options, ({ magnetURI }) => console.log(magnetURI));
 } else await race(Number(first), Number(rest[0]));

@@ -1,5 +1,6 @@
-// The tabs' part of ./shoal bench seeds: seeds.js TRACE MODEL TOKENS ROUNDS prints one JSON object for each figure.
-// TRACE has the guesses and choices of a trained mixture's router, and MODEL reads the prompt.
+// The tabs' part of ./shoal bench seeds: seeds.js TRACE MODEL TOKENS ROUNDS PACE… prints one JSON object for each figure.
+// TRACE has the guesses and choices of a trained mixture's router, which is replayed with each PACE, in
+// milliseconds a layer. MODEL reads the prompt.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
@@ -8,13 +9,14 @@ import * as lab from "./lab.js";
 import { makeFile, Tab, until } from "./lab.js";
 
 const [tracePath, model, ...numbers] = process.argv.slice(2);
-const [tokenCount, rounds] = numbers.map(Number);
+const [tokenCount, rounds, ...paces] = numbers.map(Number);
 const TABS = 10;
-/** A layer's computing, in which its guesses can arrive. A phone needs about this long for a layer of a small model. */
-const LAYER_MS = 10;
+/** A less likely expert would take the link and the room of a likelier one. */
+const WORTH_FETCHING = 0.15;
+const [LINK_MBIT, LINK_MS] = [100, 20];
 
 const [site, browser] = [await lab.startSite(), await lab.startBrowser()];
-const tell = (figure, values) => console.log(JSON.stringify({ figure, values }));
+const tell = (figure, values, more) => console.log(JSON.stringify({ figure, values, ...more }));
 
 function manifestOf(folder, count, size) {
   mkdirSync(folder);
@@ -73,25 +75,39 @@ async function replayRouter() {
   manifest.groups = Object.fromEntries(
     manifest.shards.map((_, i) => [`layer.${layers[Math.floor(i / experts)]}.expert.${i % experts}`, { shards: [i] }]),
   );
-  const taker = await pair(manifest, "mixture", { quotaBytes: 0, memoryBytes: (bytes * manifest.shards.length) / 2 });
-  const { hits, late, misses } = await taker.run(
-    async ([steps, layerMs]) => {
-      const guesses = new Map();
-      for (const { layer, guessed, chosen } of steps) {
-        const named = (guessed ?? chosen).map((expert) => ({ layer, expert }));
-        if (guessed) await swarm.prefetchExperts([...guesses.set(layer, named).values()].flat());
-        else {
-          await new Promise((resolve) => setTimeout(resolve, layerMs));
-          await swarm.ensureExpert(named);
-          guesses.delete(layer);
-        }
-      }
-      return swarm.getStats().experts;
-    },
-    [steps, LAYER_MS],
-  );
-  tell("hits", [(100 * (hits + late)) / (hits + late + misses)]);
-  tell("arrived", [(100 * hits) / (hits + late + misses)]);
+  const room = { quotaBytes: 0, memoryBytes: (bytes * manifest.shards.length) / 2 };
+  for (const layerMs of paces) {
+    const taker = await pair(manifest, "mixture", room);
+    const { experts, bySource } = await taker.run(pageBy, [steps, layerMs, WORTH_FETCHING]);
+    const { hits, late, misses, wastedBytes } = experts;
+    tell("hits", [(100 * hits) / (hits + late + misses)], { layerMs, wasted: (100 * wastedBytes) / bySource.tab });
+    await closeTabs();
+  }
+}
+
+/** Runs in a tab. Half of a layer's time is its attention, before which the last guess comes, and half its experts. */
+async function pageBy([steps, layerMs, leastChance]) {
+  const compute = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
+  const perToken = Math.min(...steps.map(({ chosen }) => chosen?.length ?? Infinity));
+  const guesses = new Map();
+  let expertsMs = 0;
+  for (const [i, { layer, guessed, chances, chosen }] of steps.entries()) {
+    const named = (guessed ?? chosen).map((expert) => ({ layer, expert }));
+    if (chosen) {
+      await compute(layerMs / 2);
+      guesses.delete(layer);
+      await swarm.ensureExpert(named);
+      expertsMs = (layerMs / 2) * (chosen.length / perToken); // A prompt has more experts to compute.
+      continue;
+    }
+    if (steps[i + 1]?.chosen) await compute(expertsMs);
+    guesses.set(
+      layer,
+      named.filter((_, rank) => chances[rank] >= leastChance),
+    );
+    await swarm.prefetchExperts([...guesses].sort(([a], [b]) => a - b).flatMap(([, experts]) => experts));
+  }
+  return swarm.getStats();
 }
 
 /** Each share of the shards has two holders. One falls silent, as in a power cut, just as the others ask for its share. */
@@ -139,18 +155,49 @@ async function offload() {
     const invitation = await ask(`v1/shoal/peer?model=${basename(model)}`);
     return !invitation.problem && invitation;
   });
-  const tab = await (await Tab.open(browser, site)).join(magnet, { trackers, quotaBytes: 0, remotePrefill: true });
-  await until(() => tab.run(() => swarm.getFastestPeer()));
-  const millis = [];
-  // Round 0 warms the node up. Each round has other tokens, so no cache helps.
-  for (let round = 0; round <= rounds; round++) {
-    const tokens = Array.from({ length: tokenCount }, (_, i) => 3 + ((round + i * i) % 280));
-    const begun = performance.now();
-    const read = (ids) => Array.fromAsync(swarm.prefill({ tokens: ids }, { timeoutMs: 120_000 }), ({ end }) => end);
-    assert.equal((await tab.run(read, tokens)).at(-1), tokenCount);
-    millis.push(performance.now() - begun);
+  let asked = 0;
+  /** Each prompt has other tokens, so no cache helps. The first ones warm the node and the connection up. */
+  async function timed(read, warming) {
+    const millis = [];
+    for (let round = -warming; round < rounds; round++, asked++) {
+      const begun = performance.now();
+      await read(Array.from({ length: tokenCount }, (_, i) => 3 + ((asked + i * i) % 280)));
+      millis.push(performance.now() - begun);
+    }
+    return millis.slice(warming);
   }
-  tell("prefill", millis.slice(1));
+  async function connect() {
+    await closeTabs();
+    const tab = await (await Tab.open(browser, site)).join(magnet, { trackers, quotaBytes: 0, remotePrefill: true });
+    await until(() => tab.run(() => swarm.getFastestPeer()));
+    return tab;
+  }
+  let bytes;
+  const by = (tab, cacheType) => async (tokens) => {
+    const parts = await tab.run(
+      (request) =>
+        Array.fromAsync(swarm.prefill(request, { timeoutMs: 120_000 }), ({ end, bytes }) => [end, bytes.length]),
+      { tokens, cacheType },
+    );
+    assert.equal(parts.at(-1)[0], tokenCount);
+    bytes = parts.reduce((sum, [, size]) => sum + size, 0);
+  };
+  const alone = async (prompt) => {
+    const request = { method: "POST", headers: { "Content-Type": "application/json" } };
+    const body = JSON.stringify({ prompt, max_tokens: 1 });
+    assert((await fetch("http://localhost:8080/v1/completions", { ...request, body })).ok);
+  };
+  const computing = await timed(alone, 1);
+  tell("computing", computing);
+  const near = await connect();
+  tell("prefill", await timed(by(near, ["q8_0", "f16"]), 1), { bytes });
+  tell("prefill in f16", await timed(by(near, "f16"), 0), { bytes });
+  await lab.startLink(LINK_MS);
+  const far = await connect();
+  lab.limitNodes(LINK_MBIT);
+  const millis = await timed(by(far, ["q8_0", "f16"]), 1);
+  const leastMs = Math.max((8 * bytes) / 1000 / LINK_MBIT, computing.toSorted((a, b) => a - b)[rounds >> 1]);
+  tell("distant prefill", millis, { link: `${LINK_MBIT} Mbit/s and ${LINK_MS} ms`, leastMs });
   await node.stop();
 }
 

@@ -2,6 +2,7 @@ package shoal.bench.experts;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import shoal.bench.report.Report;
 import shoal.bridge.expert.DiskExperts;
@@ -18,7 +19,7 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.wire.Sampling;
 
-/** How often the prefetch has foreseen an expert, on a trained mixture whose topic changes with each prompt. */
+/** How often an expert is in memory when its router asks, on a trained mixture whose topic changes with each prompt. */
 final class HitsPart implements Part {
     private static final List<String> PROMPTS = List.of(
             "Once upon a time",
@@ -29,6 +30,14 @@ final class HitsPart implements Part {
             "The derivative of x squared is",
             "User: Tell me a story about a rabbit and a fox.\nAssistant:",
             "Die Hauptstadt von Frankreich ist");
+
+    /**
+     * A layer of a trained mixture of a billion weights takes about so long on two cores. One of the small default mixture takes 0.1 ms,
+     * which is less than a loader's thread needs to wake up and read.
+     */
+    private static final Duration LAYER_TIME = Duration.ofNanos(500_000);
+
+    private static final double AIM_PERCENT = 90;
 
     @Override
     public void measure(Setup setup, Report report) throws IOException {
@@ -45,37 +54,52 @@ final class HitsPart implements Part {
             List<List<Integer>> expected = answers(file, kernels, tokens);
             ExpertRegistry registry = ExpertRegistry.of(file.header());
             for (int percent : List.of(50, 25)) {
-                String what = model.getFileName() + ", " + percent + " % of the experts";
-                try (var cache = new ExpertCache(
-                        registry, registry.totalBytes() * percent / 100, new DiskExperts(file, false))) {
-                    if (!answers(new PagedModel(file, cache), kernels, tokens).equals(expected)) {
-                        report.fail(what + ": the answers differ from those with all experts in memory");
+                for (Duration pace : List.of(Duration.ZERO, LAYER_TIME)) {
+                    String what = model.getFileName() + ", room for " + percent + " %, "
+                            + (pace.isZero() ? "unpaced" : pace.toNanos() / 1e6 + " ms a layer");
+                    try (var cache = new ExpertCache(
+                            registry, registry.totalBytes() * percent / 100, new DiskExperts(file, false))) {
+                        var paced = new WatchedModel(new PagedModel(file, cache), new Pace(pace));
+                        if (!answers(paced, kernels, tokens).equals(expected)) {
+                            report.fail(what + ": the answers differ from those with all experts in memory");
+                        }
+                        ExpertCounts counts = cache.counts();
+                        tell(
+                                report,
+                                what,
+                                100.0 * counts.hits() / counts.uses(),
+                                100.0 * counts.wastedBytes() / counts.loadedBytes(),
+                                percent == 50 && !pace.isZero());
                     }
-                    ExpertCounts counts = cache.counts();
-                    report.row(
-                                    "what",
-                                    what + ": hit rate (in memory or on its way)",
-                                    "value",
-                                    100 * counts.hitRate(),
-                                    "unit",
-                                    "%")
-                            .row(
-                                    "what",
-                                    what + ": in memory",
-                                    "value",
-                                    100.0 * counts.hits() / counts.uses(),
-                                    "unit",
-                                    "%")
-                            .row(
-                                    "what",
-                                    what + ": bytes read in vain",
-                                    "value",
-                                    100.0 * counts.wastedBytes() / counts.loadedBytes(),
-                                    "unit",
-                                    "%")
-                            .ratio(what + ": hit rate over 90 %", counts.hitRate() / 0.9, 1);
                 }
             }
+        }
+    }
+
+    /** @param arrived and wasted are percentages, of the chosen experts and of the fetched bytes */
+    static void tell(Report report, String what, double arrived, double wasted, boolean hasAim) {
+        report.row("what", what + ": experts that had arrived", "value", arrived, "unit", "%")
+                .row("what", what + ": bytes fetched in vain", "value", wasted, "unit", "%");
+        if (hasAim) {
+            report.ratio(what + ": arrived, over 90 %", arrived / AIM_PERCENT, 1);
+        }
+    }
+
+    /** Keeps the engine's thread busy until a layer has taken its time, as a larger model would. */
+    private static final class Pace implements WatchedModel.Listener {
+        private final long layerNanos;
+        private long lastNanos = System.nanoTime();
+
+        Pace(Duration layer) {
+            layerNanos = layer.toNanos();
+        }
+
+        @Override
+        public void chosen(int layer, int[] experts) {
+            while (System.nanoTime() - lastNanos < layerNanos) {
+                Thread.onSpinWait();
+            }
+            lastNanos = System.nanoTime();
         }
     }
 

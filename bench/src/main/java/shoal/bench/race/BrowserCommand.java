@@ -52,7 +52,10 @@ public final class BrowserCommand extends BenchCommand {
         } finally {
             TransferCommand.delete(folder);
         }
-        for (String race : List.of("node to tab", "tab to tab")) {
+        for (String race : transfers.stream()
+                .map(each -> each.path("race").asString())
+                .distinct()
+                .toList()) {
             List<JsonNode> ours = side(transfers, race, "shoal-peer");
             List<JsonNode> theirs = side(transfers, race, "webtorrent");
             Stream.of(ours, theirs).forEach(side -> row(report, race, side));

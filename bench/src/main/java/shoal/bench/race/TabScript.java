@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import shoal.bench.report.FatJar;
 import shoal.verticles.cli.Relaunch;
+import shoal.verticles.lab.Switch;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -28,8 +29,14 @@ public final class TabScript {
 
     public void run(Path folder, String script, List<?> arguments, Consumer<JsonNode> reader)
             throws IOException, InterruptedException {
-        var shoal = new ArrayList<>(
-                List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString()));
+        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        List<String> cable = List.of(
+                java,
+                "--enable-native-access=ALL-UNNAMED",
+                "-cp",
+                System.getProperty("java.class.path"),
+                Switch.class.getPackageName() + ".NoisyCable");
+        var shoal = new ArrayList<>(List.of(java));
         shoal.addAll(Relaunch.FLAGS);
         shoal.addAll(List.of(
                 "-cp",
@@ -43,6 +50,7 @@ public final class TabScript {
         var builder =
                 new ProcessBuilder(command).directory(folder.toFile()).redirectError(ProcessBuilder.Redirect.INHERIT);
         builder.environment().put("SHOAL_COMMAND", JsonMapper.shared().writeValueAsString(shoal));
+        builder.environment().put("SHOAL_CABLE", JsonMapper.shared().writeValueAsString(cable));
         builder.environment().put("SHOAL_STORE", folder.resolve("store").toString());
         Process process = builder.start();
         try (BufferedReader lines = process.inputReader()) {
