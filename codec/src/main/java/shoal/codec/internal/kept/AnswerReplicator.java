@@ -89,7 +89,7 @@ final class AnswerReplicator {
 
     private void abandon(Follower follower) {
         if (follower.call != NO_CALL) {
-            out.add(new AnswerReplicaEffect.Abandon(follower.call));
+            out.add(new AnswerCopyEffect.Abandon(follower.call));
             follower.call = NO_CALL;
         }
     }

@@ -78,7 +78,7 @@ public final class Cluster {
     final Simulation simulation;
     final RandomGenerator random;
     final Scenario scenario;
-    final Sizes sizes;
+    final SimDimensions sizes;
     final SimStreams streams;
     final SimTransfers transfers = new SimTransfers(this);
     final SimFaults faults = new SimFaults(this);
@@ -116,7 +116,7 @@ public final class Cluster {
 
     private int questions;
     private long workedNanos;
-    private int context = Sizes.MODEL_CONTEXT;
+    private int context = SimDimensions.MODEL_CONTEXT;
     private boolean isHelped;
     private int leaderships;
 

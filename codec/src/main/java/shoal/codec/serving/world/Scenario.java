@@ -17,8 +17,8 @@ import shoal.codec.internal.member.ControlPlane;
  * @param mostDelayMicros of a message between two machines
  * @param faults in the order of their times
  */
-record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<Fault> faults, Sizes sizes) {
-    private static final int LAYERS = Sizes.TOY_LAYERS;
+record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<Fault> faults, SimDimensions sizes) {
+    private static final int LAYERS = SimDimensions.TOY_LAYERS;
 
     private static final List<String> NAMES =
             List.of("ada", "bob", "cyd", "dan", "eve", "fay", "gus", "hal", "ivy", "jon", "kim", "lea");
@@ -129,12 +129,12 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
                         random.nextInt()))
                 .sorted(Comparator.comparingInt(Fault::atMillis))
                 .toList();
-        return new Scenario(hosts, traits, random.nextInt(4) == 0 ? 20_000 : 1_000, faults, Sizes.toy(hosts));
+        return new Scenario(hosts, traits, random.nextInt(4) == 0 ? 20_000 : 1_000, faults, SimDimensions.toy(hosts));
     }
 
     /** Real sizes, and faults that strike while answers run. Half of them take a machine for good. */
     static Scenario drawReal(RandomGenerator random) {
-        Sizes sizes = Sizes.real(random);
+        SimDimensions sizes = SimDimensions.real(random);
         List<Host> hosts = IntStream.range(0, sizes.machines().size())
                 .mapToObj(number -> new Host(
                         NAMES.get(number),

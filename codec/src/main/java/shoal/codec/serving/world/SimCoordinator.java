@@ -73,7 +73,7 @@ final class SimCoordinator extends SimSurroundings {
         var engine = new EngineSettings(
                 "hash",
                 Hash256.ZERO,
-                model.sizes.isReal() ? Sizes.MODEL_CONTEXT : 4096,
+                model.sizes.isReal() ? SimDimensions.MODEL_CONTEXT : 4096,
                 cluster.endTokens,
                 new Scheduler.Settings(
                         1, cluster.sequences, SimCrowd.QUEUE, Math.min(cluster.sequences, 16), Duration.ofSeconds(60)),

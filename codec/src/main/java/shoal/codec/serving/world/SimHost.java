@@ -52,7 +52,7 @@ final class SimHost {
         cluster.models().forEach(model -> model.announce(this));
     }
 
-    Sizes.Hardware hardware() {
+    SimDimensions.Hardware hardware() {
         return cluster.model.hardware(this);
     }
 

@@ -38,7 +38,7 @@ final class SimKvDisk {
     long evictedNanos = -1;
 
     private final SimHost host;
-    private final Sizes sizes;
+    private final SimDimensions sizes;
     private final long quotaBytes;
     private final Map<File, PrefixHeader> files = new LinkedHashMap<>();
 
@@ -46,7 +46,7 @@ final class SimKvDisk {
     private final Map<Hash256, List<File>> byFirstPage = new HashMap<>();
 
     /** Every third disk of real size has room for about its part of one conversation. */
-    SimKvDisk(SimHost host, Sizes sizes) {
+    SimKvDisk(SimHost host, SimDimensions sizes) {
         this.host = host;
         this.sizes = sizes;
         RandomGenerator random = host.cluster.simulation.random("quota", host.number);
@@ -55,7 +55,7 @@ final class SimKvDisk {
                 * sizes.longestPrompt()
                 / sizes.machines().size();
         quotaBytes = sizes.isReal() && !host.cluster.scenario.faults().isEmpty() && random.nextInt(3) == 0
-                ? (long) (part * Sizes.between(random, 0.3, 4))
+                ? (long) (part * SimDimensions.between(random, 0.3, 4))
                 : Long.MAX_VALUE;
     }
 

@@ -21,7 +21,7 @@ import shoal.codec.serving.world.SimStreams.End;
 /** One model on all machines: its layers on their disks and nodes, and its coordinators. */
 final class SimModel {
     final String file;
-    final Sizes sizes;
+    final SimDimensions sizes;
     final ModelParts parts;
     final RandomGenerator random;
 
@@ -34,7 +34,7 @@ final class SimModel {
     SimModel(
             Cluster cluster,
             String file,
-            Sizes sizes,
+            SimDimensions sizes,
             Privacy privacy,
             RandomGenerator random,
             RandomGenerator delays) {
@@ -55,7 +55,7 @@ final class SimModel {
         return this == cluster.model;
     }
 
-    Sizes.Hardware hardware(SimHost host) {
+    SimDimensions.Hardware hardware(SimHost host) {
         return sizes.machines().get(host.number);
     }
 

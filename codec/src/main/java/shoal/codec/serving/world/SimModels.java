@@ -60,22 +60,22 @@ final class SimModels {
         this.cluster = cluster;
         random = cluster.simulation.random("models", 0);
         isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal() && !cluster.scenario.isOffice();
-        List<Sizes.Hardware> memories = cluster.hosts.stream()
-                .map(host -> new Sizes.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
+        List<SimDimensions.Hardware> memories = cluster.hosts.stream()
+                .map(host -> new SimDimensions.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
                 .toList();
         int nodes =
                 (int) memories.stream().filter(each -> each.memoryBytes() > 0).count();
-        var large = new Sizes(2 * nodes + 1, MEMORY / 4, 0, 2, 0, 0, memories);
+        var large = new SimDimensions(2 * nodes + 1, MEMORY / 4, 0, 2, 0, 0, memories);
         // Half of the seeds have sizes that seem to fit, so that only the coordinators find the lack of room.
         long listed = random.nextBoolean() ? large.layers() * large.layerBytes() : MEMORY / 4;
         all = List.of(
                 add("first", "a", large, listed),
                 add("copy", "a", large, listed),
                 add("second", "b", large, listed),
-                add(SMALL, "c", new Sizes(2, MEMORY / 80, 0, 2, 0, 0, memories), MEMORY / 40));
+                add(SMALL, "c", new SimDimensions(2, MEMORY / 80, 0, 2, 0, 0, memories), MEMORY / 40));
     }
 
-    private Loadable add(String name, String weights, Sizes sizes, long listedBytes) {
+    private Loadable add(String name, String weights, SimDimensions sizes, long listedBytes) {
         if (isOn) {
             further.put(name, new SimModel(cluster, name, sizes, Privacy.NONE, random, random));
         }

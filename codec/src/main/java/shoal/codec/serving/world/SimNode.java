@@ -79,7 +79,7 @@ final class SimNode {
     final SimKvNode kv;
     final SimBackups backups;
     private final SimModel model;
-    private final Sizes sizes;
+    private final SimDimensions sizes;
 
     /** The layers that their first step has to read from the disk. */
     private final Set<LayerRange> cold = new HashSet<>();

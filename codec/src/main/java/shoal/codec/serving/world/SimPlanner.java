@@ -26,7 +26,7 @@ import shoal.codec.serving.Coordinator;
 /** Answers a coordinator's wishes for a plan with the real {@link PlacementPolicy} and the real account of memory, for nodes on one network. */
 final class SimPlanner {
     private final SimHost coordinator;
-    private final Sizes sizes;
+    private final SimDimensions sizes;
     private final ModelParts parts;
     private final int neededContext;
     private final List<Member> nodes;
@@ -102,7 +102,7 @@ final class SimPlanner {
                 null);
     }
 
-    private Sizes.Hardware hardware(Member node) {
+    private SimDimensions.Hardware hardware(Member node) {
         return sizes.machines().get(coordinator.cluster.host(node.id()).number);
     }
 
@@ -110,7 +110,7 @@ final class SimPlanner {
         return sizes.stage(layers).weightsBytes();
     }
 
-    static List<LayerWeights.Part> weighed(Sizes sizes, List<LayerRange> ranges) {
+    static List<LayerWeights.Part> weighed(SimDimensions sizes, List<LayerRange> ranges) {
         return ranges.stream()
                 .map(range -> new LayerWeights.Part(
                         range,

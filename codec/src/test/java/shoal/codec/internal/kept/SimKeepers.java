@@ -71,9 +71,9 @@ final class SimKeepers {
         /** As Shoal 0.5, it sends no whole answer within a reply. */
         boolean repliesBare;
 
-        @Nullable AnswerReplica replica;
+        @Nullable AnswerCopy replica;
 
-        private @Nullable SimMachine<AnswerReplicaInput, AnswerReplicaEffect> driver;
+        private @Nullable SimMachine<AnswerCopyInput, AnswerCopyEffect> driver;
         private @Nullable Object writing;
         private @Nullable AnswerReplicationReply response;
         private AnswerTranscript.@Nullable End wholeEnd;
@@ -90,10 +90,10 @@ final class SimKeepers {
             keep(
                     new AnswerTranscript.Question(AnswerTranscript.CHAT, ByteBuffer.allocate(300)),
                     new AnswerRequestContext(OptionalLong.of(-7), audience));
-            feed(new AnswerReplicaInput.Begin());
+            feed(new AnswerCopyInput.Begin());
         }
 
-        void feed(AnswerReplicaInput input) {
+        void feed(AnswerCopyInput input) {
             if (driver != null) {
                 driver.feed(input);
             }
@@ -109,7 +109,7 @@ final class SimKeepers {
             movedNanos = sim.nowNanos();
             all.stream()
                     .filter(each -> each.side == side && each.has(AnswerTranscript::isWhole))
-                    .forEach(each -> each.feed(new AnswerReplicaInput.Resend()));
+                    .forEach(each -> each.feed(new AnswerCopyInput.Resend()));
         }
 
         void crash() {
@@ -124,7 +124,7 @@ final class SimKeepers {
                     + (replica == null
                             ? "nothing"
                             : replica.handle(
-                                    new AnswerReplicaInput.Received(id, new AnswerReplicationRequest.Probe(false)),
+                                    new AnswerCopyInput.Received(id, new AnswerReplicationRequest.Probe(false)),
                                     sim.nowNanos()));
         }
 
@@ -141,15 +141,15 @@ final class SimKeepers {
 
         private void keep(AnswerTranscript.Question question, AnswerRequestContext origin) {
             assertEquals(new AnswerRequestContext(OptionalLong.of(-7), audience), origin);
-            var kept = new AnswerReplica(id, question, origin);
+            var kept = new AnswerCopy(id, question, origin);
             replica = kept;
-            driver = sim.drive(kept, new AnswerReplicaInput.Tick(), effect -> carryOut(kept, effect));
+            driver = sim.drive(kept, new AnswerCopyInput.Tick(), effect -> carryOut(kept, effect));
         }
 
-        private void carryOut(AnswerReplica kept, AnswerReplicaEffect effect) {
+        private void carryOut(AnswerCopy kept, AnswerCopyEffect effect) {
             AnswerTranscript text = kept.transcript();
             switch (effect) {
-                case AnswerReplicaEffect.StartWriting(boolean isTakeover) -> {
+                case AnswerCopyEffect.StartWriting(boolean isTakeover) -> {
                     assertTrue(writing == null
                             && !text.isOver()
                             && text.question().body().hasRemaining());
@@ -157,35 +157,35 @@ final class SimKeepers {
                     writing = new Object();
                     write(writing, text);
                 }
-                case AnswerReplicaEffect.StopWriting() -> writing = null;
-                case AnswerReplicaEffect.Changed() -> {
+                case AnswerCopyEffect.StopWriting() -> writing = null;
+                case AnswerCopyEffect.Changed() -> {
                     assertTrue(texts.contains(text.content().toString().hashCode()), "nobody has written this text");
                     assertTrue(text.isOver()
                             || text.mark().tokens() == text.content().length());
                     assertTrue(wholeEnd == null || kept.isStopped(), "a whole answer has changed");
                     wholeEnd = text.isWhole() ? text.end() : wholeEnd;
                 }
-                case AnswerReplicaEffect.FindStandbys() ->
+                case AnswerCopyEffect.FindStandbys() ->
                     later(
                             kept,
                             Duration.ofMillis(1),
-                            new AnswerReplicaInput.Standbys(all.stream()
+                            new AnswerCopyInput.Standbys(all.stream()
                                     .filter(each -> each.standsBy && seemsConnected(each))
                                     .map(each -> each.id)
                                     .toList()));
-                case AnswerReplicaEffect.Send send -> send(kept, send);
-                case AnswerReplicaEffect.Abandon(long call) -> abandoned.add(call);
-                case AnswerReplicaEffect.Respond(AnswerReplicationReply reply) ->
+                case AnswerCopyEffect.Send send -> send(kept, send);
+                case AnswerCopyEffect.Abandon(long call) -> abandoned.add(call);
+                case AnswerCopyEffect.Respond(AnswerReplicationReply reply) ->
                     response = repliesBare && reply instanceof AnswerReplicationReply.Whole
                             ? new AnswerReplicationReply.Whole(null)
                             : reply;
-                case AnswerReplicaEffect.Drop() -> {
+                case AnswerCopyEffect.Drop() -> {
                     assertTrue(
                             FAILED.equals(text.end()) || all.stream().anyMatch(each -> each.repliesBare),
                             "a copy is lost");
                     forget();
                 }
-                case AnswerReplicaEffect.HangUp _, AnswerReplicaEffect.Copied _ -> {}
+                case AnswerCopyEffect.HangUp _, AnswerCopyEffect.Copied _ -> {}
             }
         }
 
@@ -200,14 +200,14 @@ final class SimKeepers {
                     String letter = Character.toString('a' + all.indexOf(this));
                     var token = new ChosenToken(1, 0, List.of(), new SamplingState(0));
                     texts.add((text.content() + letter).hashCode());
-                    feed(new AnswerReplicaInput.Wrote(new AnswerTranscript.Growth(
+                    feed(new AnswerCopyInput.Wrote(new AnswerTranscript.Growth(
                             List.of(1), new Progress(List.of(token), Provenance.NONE, 0), "", letter, "")));
                     write(attempt, text);
                 }
             });
         }
 
-        private void send(AnswerReplica kept, AnswerReplicaEffect.Send send) {
+        private void send(AnswerCopy kept, AnswerCopyEffect.Send send) {
             assertTrue(audience.contains(send.to()), "a newcomer hears of the answer");
             Keeper other = all.stream()
                     .filter(each -> each.id.equals(send.to()))
@@ -216,7 +216,7 @@ final class SimKeepers {
             byte[] bytes = send.message().toBytes();
             Duration delay = Duration.ofMillis(delayMillis + other.delayMillis + random.nextInt(5));
             long sending = (long) bytes.length * other.millisPerByte;
-            var broken = new AnswerReplicaInput.Replied(send.call(), null);
+            var broken = new AnswerCopyInput.Replied(send.call(), null);
             sim.after(delay.plusMillis(sending), () -> {
                 // A message that has left arrives even if its call was abandoned.
                 boolean arrives = side == other.side && !(sending > 0 && abandoned.contains(send.call()));
@@ -226,7 +226,7 @@ final class SimKeepers {
                     later(
                             kept,
                             returns ? Duration.ZERO : CONNECTION_TIMEOUT,
-                            returns ? new AnswerReplicaInput.Replied(send.call(), reply) : broken);
+                            returns ? new AnswerCopyInput.Replied(send.call(), reply) : broken);
                 });
             });
         }
@@ -238,11 +238,11 @@ final class SimKeepers {
                 keep(AnswerTranscript.Question.NONE, origin);
             }
             response = new AnswerReplicationReply.Unknown();
-            feed(new AnswerReplicaInput.Received(from, message));
+            feed(new AnswerCopyInput.Received(from, message));
             return response;
         }
 
-        private void later(AnswerReplica kept, Duration delay, AnswerReplicaInput input) {
+        private void later(AnswerCopy kept, Duration delay, AnswerCopyInput input) {
             sim.after(delay, () -> {
                 if (kept.equals(replica)) {
                     feed(input);

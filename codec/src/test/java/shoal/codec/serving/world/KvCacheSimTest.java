@@ -35,7 +35,7 @@ class KvCacheSimTest {
     /** Machine 0 is the faster one. It leads if both may coordinate. */
     private void swarm(long memoryBytes, double link, boolean allCoordinate) {
         var machines = IntStream.range(0, 2)
-                .mapToObj(number -> new Sizes.Hardware(memoryBytes, link, 1e9, number == 0 ? 100e9 : 40e9))
+                .mapToObj(number -> new SimDimensions.Hardware(memoryBytes, link, 1e9, number == 0 ? 100e9 : 40e9))
                 .toList();
         var hosts = IntStream.range(0, 2)
                 .mapToObj(number -> new Scenario.Host(
@@ -54,7 +54,7 @@ class KvCacheSimTest {
                         Set.of(),
                         1_000,
                         List.of(),
-                        new Sizes(LAYERS, 100_000_000, 4096, 4096, 8192, 8192, machines)));
+                        new SimDimensions(LAYERS, 100_000_000, 4096, 4096, 8192, 8192, machines)));
         cluster.isPrepared = true;
         cluster.sharesPrefill = false;
         cluster.hosts.forEach(host -> host.start(host.number == (allCoordinate ? 0 : 1)));

@@ -29,11 +29,11 @@ class LayoutSimTest {
     private static final int SETTLING_SECONDS = 400;
     private static final int MINUTES = 10;
 
-    private static List<Sizes.Hardware> unequal(int count, int needs) {
+    private static List<SimDimensions.Hardware> unequal(int count, int needs) {
         var random = new SplittableRandom(100 + count);
         long memory = needs == 1 ? FITS_ONE : NEEDS_THREE;
         return Stream.generate(() ->
-                        new Sizes.Hardware(memory, CABLE, 1e9, random.nextDouble(20e9, 60e9), random.nextDouble(6, 14)))
+                        new SimDimensions.Hardware(memory, CABLE, 1e9, random.nextDouble(20e9, 60e9), random.nextDouble(6, 14)))
                 .limit(count)
                 .toList();
     }
@@ -44,7 +44,7 @@ class LayoutSimTest {
         if (order > 0) {
             Collections.shuffle(machines, new Random(order));
         }
-        return new SimClients(machines, Sizes.MODEL_CONTEXT);
+        return new SimClients(machines, SimDimensions.MODEL_CONTEXT);
     }
 
     private static long moves(SimClients clients) {
@@ -53,7 +53,7 @@ class LayoutSimTest {
 
     /** The work a second with three conversations for each machine. Short questions are asked and timed meanwhile, and no layer may move. */
     private static double sustainedRate(SimClients clients, long seed) {
-        List<Sizes.Hardware> machines = clients.cluster.sizes.machines();
+        List<SimDimensions.Hardware> machines = clients.cluster.sizes.machines();
         clients.sustain(seed, 3 * machines.size());
         clients.runFor(SETTLING_SECONDS);
         double before = clients.work;
@@ -75,7 +75,7 @@ class LayoutSimTest {
     }
 
     private static double summedRates(int count) {
-        List<Sizes.Hardware> alone = unequal(count, 1);
+        List<SimDimensions.Hardware> alone = unequal(count, 1);
         return IntStream.range(0, count)
                 .mapToDouble(index -> sustainedRate(new SimClients(alone.get(index)), index))
                 .sum();
@@ -136,7 +136,7 @@ class LayoutSimTest {
 
     @Test
     void aCoordinatorWhoseOwnWorkFillsItsMachineGetsFewLayers() {
-        var clients = new SimClients(Collections.nCopies(4, unequal(1, 3).getFirst()), Sizes.MODEL_CONTEXT);
+        var clients = new SimClients(Collections.nCopies(4, unequal(1, 3).getFirst()), SimDimensions.MODEL_CONTEXT);
         clients.cluster.coordinatorShare = 0.7;
         clients.sustain(0, 12);
         clients.runFor(300);
@@ -215,8 +215,8 @@ class LayoutSimTest {
     }
 
     /** The summed times of one to six conversations that overlap. */
-    private static double mixSeconds(List<Sizes.Hardware> machines, long seed, int network) {
-        var clients = new SimClients(machines, Sizes.MODEL_CONTEXT, network);
+    private static double mixSeconds(List<SimDimensions.Hardware> machines, long seed, int network) {
+        var clients = new SimClients(machines, SimDimensions.MODEL_CONTEXT, network);
         var random = new SplittableRandom(seed);
         var times = new ArrayList<Double>();
         int count = random.nextInt(1, 7);
@@ -230,7 +230,7 @@ class LayoutSimTest {
     }
 
     /** The network's delays alone change a short mix by 3 %, so each is played on three networks. */
-    private static double mixSeconds(List<Sizes.Hardware> machines, long seed) {
+    private static double mixSeconds(List<SimDimensions.Hardware> machines, long seed) {
         return IntStream.rangeClosed(1, 3)
                 .mapToDouble(network -> mixSeconds(machines, seed, network))
                 .sum();
@@ -242,7 +242,7 @@ class LayoutSimTest {
     @Tag("deep")
     @Tag("replica-mixes")
     void theLastMachineHardlySlowsAnyMix(int count, int needs) {
-        List<Sizes.Hardware> machines = unequal(count, needs);
+        List<SimDimensions.Hardware> machines = unequal(count, needs);
         for (long seed = 10L * count; seed < 10L * count + 3; seed++) {
             double gain = mixSeconds(machines.subList(0, count - 1), seed) / mixSeconds(machines, seed);
             assertTrue(gain >= 0.97, "seed " + seed + ": " + gain);

@@ -31,7 +31,7 @@ final class OfficeSimTest {
                     .mapToObj(number -> new Scenario.Host(
                             "pc" + number, layers, true, false, false, false, Scenario.Host.USUAL_ORDER))
                     .toList();
-            cluster = new Cluster(seed, _ -> new Scenario(hosts, Set.of(), 1_000, List.of(), Sizes.toy(hosts)));
+            cluster = new Cluster(seed, _ -> new Scenario(hosts, Set.of(), 1_000, List.of(), SimDimensions.toy(hosts)));
             cluster.hosts.forEach(host -> cluster.simulation.after(
                     Duration.ofMillis(cluster.random.nextInt(10_000)), () -> host.start(false)));
             runFor(40);
@@ -197,7 +197,7 @@ final class OfficeSimTest {
 
     @Test
     void sparesFollowALastingDemand() {
-        var clients = new SimClients(Collections.nCopies(9, SimClients.DESK), Sizes.MODEL_CONTEXT);
+        var clients = new SimClients(Collections.nCopies(9, SimClients.DESK), SimDimensions.MODEL_CONTEXT);
         assertEquals(3, holders(clients.cluster), clients::story);
         IntStream.range(0, 6)
                 .mapToObj(seed -> clients.ask(SimClients.text(seed, 10), 3))

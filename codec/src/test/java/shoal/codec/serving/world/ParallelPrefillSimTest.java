@@ -24,12 +24,12 @@ class ParallelPrefillSimTest {
 
     private static final int TOKENS = 30_000;
 
-    private static Sizes.Hardware machine(double weights, double tokensOfDoubling, double link) {
-        return new Sizes.Hardware(16_000_000_000L, link, 1e9, weights, tokensOfDoubling);
+    private static SimDimensions.Hardware machine(double weights, double tokensOfDoubling, double link) {
+        return new SimDimensions.Hardware(16_000_000_000L, link, 1e9, weights, tokensOfDoubling);
     }
 
-    private static SimClients swarm(List<Sizes.Hardware> machines) {
-        return new SimClients(machines, Sizes.MODEL_CONTEXT);
+    private static SimClients swarm(List<SimDimensions.Hardware> machines) {
+        return new SimClients(machines, SimDimensions.MODEL_CONTEXT);
     }
 
     private static double await(SimClients.Answer answer) {
@@ -37,7 +37,7 @@ class ParallelPrefillSimTest {
         return answer.seconds;
     }
 
-    private static double rate(SimClients clients, Sizes.Hardware machine) {
+    private static double rate(SimClients clients, SimDimensions.Hardware machine) {
         return 256 / clients.seconds(machine, 256);
     }
 
@@ -50,7 +50,7 @@ class ParallelPrefillSimTest {
     @CsvSource({"2, 0.9", "3, 0.9", "5, 0.85", "8, 0.8", "12, 0.8"})
     void unequalMachinesReachMostOfTheirSummedRates(int count, double share) {
         var random = new Random(count);
-        List<Sizes.Hardware> machines = Stream.generate(() -> machine(
+        List<SimDimensions.Hardware> machines = Stream.generate(() -> machine(
                         random.nextDouble(20e9, 60e9), random.nextDouble(6, 14), count > 5 ? 1e9 / Byte.SIZE : WIFI))
                 .limit(count)
                 .toList();
@@ -79,7 +79,7 @@ class ParallelPrefillSimTest {
     @ParameterizedTest
     @EnumSource(names = {"KILL", "FREEZE", "CUT_OFF"})
     void aReaderThatIsLostCostsOnlyItsOwnPart(Scenario.Kind kind) {
-        Sizes.Hardware laptop = machine(35e9, 17, WIFI);
+        SimDimensions.Hardware laptop = machine(35e9, 17, WIFI);
         SimClients clients = swarm(List.of(DESK, laptop, laptop));
         SimClients.Answer answer = clients.ask(text(1, TOKENS), 3);
         clients.cluster.simulation.runFor(Duration.ofSeconds(60));

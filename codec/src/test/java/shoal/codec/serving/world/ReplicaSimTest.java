@@ -64,7 +64,7 @@ class ReplicaSimTest {
 
     @Test
     void replicasOpenOnlyAsRequestsNeedThem() {
-        var clients = new SimClients(Collections.nCopies(8, DESK), Sizes.MODEL_CONTEXT);
+        var clients = new SimClients(Collections.nCopies(8, DESK), SimDimensions.MODEL_CONTEXT);
         seconds(clients, 0, "50+20 50+20");
         assertEquals(3, clients.leader().engine().pipelines());
         seconds(clients, 0, "40+200 ".repeat(8).strip()); // Further spares load for a demand that lasts.
@@ -75,8 +75,8 @@ class ReplicaSimTest {
 
     @Test
     void replicasWithoutRoomDoNotKeepASlowerOneFromOpening() {
-        var small = new Sizes.Hardware(8_160_000_000L + 2048 * 48 * 1024, CABLE, 1e9, 45e9);
-        var clients = new SimClients(List.of(DESK, small, small, new Sizes.Hardware(FITS_ONE, CABLE, 1e9, 40e9)), 2048);
+        var small = new SimDimensions.Hardware(8_160_000_000L + 2048 * 48 * 1024, CABLE, 1e9, 45e9);
+        var clients = new SimClients(List.of(DESK, small, small, new SimDimensions.Hardware(FITS_ONE, CABLE, 1e9, 40e9)), 2048);
         seconds(clients, 0, "3000+2 3000+2");
         assertEquals(4, clients.leader().engine().pipelines(), clients::story);
     }
@@ -84,7 +84,7 @@ class ReplicaSimTest {
     /** The common beginning has 300 MB, which take a minute. */
     @Test
     void aSubAgentMovesOverASlowLinkWithItsPages() {
-        var slow = new Sizes.Hardware(FITS_ONE, 40e6 / Byte.SIZE, 1e9, 50e9, 12);
+        var slow = new SimDimensions.Hardware(FITS_ONE, 40e6 / Byte.SIZE, 1e9, 50e9, 12);
         var clients = new SimClients(slow, slow, slow);
         seconds(clients, 6000, "8000+2 8000+2 8000+2");
         assertTrue(clients.story().contains("restores 6000 positions"), clients::story);
@@ -107,7 +107,7 @@ class ReplicaSimTest {
     @ParameterizedTest
     @CsvSource({"KILL, 1", "KILL, 2", "FREEZE, 1", "FREEZE, 2", "CUT_OFF, 1", "CUT_OFF, 2"})
     void answersGoOnFromTheirBackupsWhicheverMachineIsLost(Scenario.Kind kind, int host) {
-        var clients = new SimClients(new Sizes.Hardware(1, CABLE, 1e9, 1e9), DESK, DESK);
+        var clients = new SimClients(new SimDimensions.Hardware(1, CABLE, 1e9, 1e9), DESK, DESK);
         List<SimClients.Answer> answers = List.of(clients.ask(text(1, 1500), 700), clients.ask(text(2, 1500), 700));
         clients.runFor(115);
         clients.cluster.faults.begin(new Scenario.Fault(0, 600_000, kind, host, 0), clients.cluster.hosts.get(host));
@@ -120,7 +120,7 @@ class ReplicaSimTest {
     @Test
     void anAnswerLeavesAReplicaThatItOutgrows() {
         var clients = new SimClients(
-                List.of(DESK, new Sizes.Hardware(8_160_000_000L + 2048 * 48 * 1024, CABLE, 1e9, 45e9)), 2048);
+                List.of(DESK, new SimDimensions.Hardware(8_160_000_000L + 2048 * 48 * 1024, CABLE, 1e9, 45e9)), 2048);
         clients.ask(text(1, 3000), 1000);
         clients.runFor(1);
         SimClients.Answer answer = clients.ask(text(2, 1500), 700).await();

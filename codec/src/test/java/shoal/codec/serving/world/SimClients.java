@@ -24,7 +24,7 @@ final class SimClients {
     static final int LAYERS = 48;
     static final double WIFI = 300e6 / Byte.SIZE;
     static final double CABLE = 1e9 / Byte.SIZE;
-    static final Sizes.Hardware DESK = new Sizes.Hardware(16_000_000_000L, WIFI, 1e9, 50e9, 12);
+    static final SimDimensions.Hardware DESK = new SimDimensions.Hardware(16_000_000_000L, WIFI, 1e9, 50e9, 12);
 
     final Cluster cluster;
     /** The new tokens of all finished requests, in seconds that {@link #DESK} takes for one request at a time. */
@@ -51,12 +51,12 @@ final class SimClients {
     }
 
     /** @param context that placements are made for */
-    SimClients(List<Sizes.Hardware> machines, int context) {
+    SimClients(List<SimDimensions.Hardware> machines, int context) {
         this(machines, context, 1);
     }
 
     /** @param seed of the machines' keys and the network's delays */
-    SimClients(List<Sizes.Hardware> machines, int context, long seed) {
+    SimClients(List<SimDimensions.Hardware> machines, int context, long seed) {
         cluster = new Cluster(
                 seed,
                 _ -> new Scenario(
@@ -73,7 +73,7 @@ final class SimClients {
                         Set.of(),
                         3_000,
                         List.of(),
-                        new Sizes(LAYERS, 170_000_000, 1024, 4096, context, 30_000, machines)));
+                        new SimDimensions(LAYERS, 170_000_000, 1024, 4096, context, 30_000, machines)));
         cluster.isPrepared = true;
         cluster.sequences = 64;
         cluster.searchNanos = 400_000_000;
@@ -83,8 +83,8 @@ final class SimClients {
         cluster.simulation.runFor(Duration.ofSeconds(30));
     }
 
-    SimClients(Sizes.Hardware... machines) {
-        this(List.of(machines), Sizes.MODEL_CONTEXT);
+    SimClients(SimDimensions.Hardware... machines) {
+        this(List.of(machines), SimDimensions.MODEL_CONTEXT);
     }
 
     static List<Integer> text(long seed, int tokens) {
@@ -120,7 +120,7 @@ final class SimClients {
         return story(Pattern.quote(words)).lines().count();
     }
 
-    double seconds(Sizes.Hardware machine, int tokens) {
+    double seconds(SimDimensions.Hardware machine, int tokens) {
         return cluster.sizes.stepNanos(machine, LAYERS, tokens) / 1e9;
     }
 

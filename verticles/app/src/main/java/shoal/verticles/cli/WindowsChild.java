@@ -13,7 +13,7 @@ import shoal.bridge.library.WindowsConsole;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.service.Restarts;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 
 /** Windows has no {@code execv}, so {@link Relaunch} starts a second JVM. This makes the two behave as one process. */
 final class WindowsChild {
@@ -45,7 +45,7 @@ final class WindowsChild {
     private static int runOnce(List<String> command) throws IOException, InterruptedException {
         try (var _ = WindowsConsole.useUtf8AndAnsi()) {
             var builder = new ProcessBuilder(command).inheritIO();
-            builder.environment().putAll(UserService.variablesOf(System.getProperties()));
+            builder.environment().putAll(SystemService.variablesOf(System.getProperties()));
             Process child = builder.start();
             Environment.ofProcess()
                     .lifetime()

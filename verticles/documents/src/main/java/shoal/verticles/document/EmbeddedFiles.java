@@ -36,7 +36,7 @@ final class EmbeddedFiles {
                         .append(
                                 type.startsWith("image/") || start.group(2) != null
                                         ? omissions.picture("")
-                                        : omissions.add(Unread.ATTACHMENT, type));
+                                        : omissions.add(UnreadContent.ATTACHMENT, type));
                 copied = end;
             }
             from = Math.max(end, start.start() + 1);

@@ -97,7 +97,7 @@ final class Mail {
                 || "attachment".equals(entity.getDispositionType())
                 || !isHtml && !entity.getMimeType().matches("text/(plain|calendar)")) {
             String name = decoded(Objects.toString(entity.getFilename(), parameter(entity, "name")));
-            omissions.add(Unread.ATTACHMENT, name);
+            omissions.add(UnreadContent.ATTACHMENT, name);
             return "[attached: " + (name.isEmpty() ? entity.getMimeType() : name) + "]";
         }
         String charset = parameter(entity, "charset");
@@ -127,7 +127,7 @@ final class Mail {
     private String parts(Multipart multipart) throws IOException {
         List<Entity> parts = multipart.getBodyParts();
         if (parts.isEmpty()) {
-            return omissions.add(Unread.ELEMENT, "multipart");
+            return omissions.add(UnreadContent.ELEMENT, "multipart");
         }
         if (multipart.getSubType().equals("alternative")) {
             return alternatives(parts);

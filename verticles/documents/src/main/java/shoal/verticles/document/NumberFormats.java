@@ -24,7 +24,7 @@ final class NumberFormats {
         if (!known.isEmpty() || format.equals("none")) {
             return known;
         }
-        omissions.add(Unread.NUMBERING, format);
+        omissions.add(UnreadContent.NUMBERING, format);
         return String.valueOf(number);
     }
 

@@ -14,22 +14,22 @@ final class Omissions {
     private static final int MAX_NAMES = 5;
     private static final int MAX_NAME = 40;
 
-    private final Map<Unread, Set<String>> names = new EnumMap<>(Unread.class);
+    private final Map<UnreadContent, Set<String>> names = new EnumMap<>(UnreadContent.class);
     private final Set<String> guesses = new LinkedHashSet<>();
 
     /** Returns the mark that stands in its place. @param name of the font, element or file, or empty */
-    String add(Unread kind, String name) {
+    String add(UnreadContent kind, String name) {
         Set<String> known = names.computeIfAbsent(kind, _ -> new LinkedHashSet<>());
         String plain = name.replaceAll("[^\\p{L}\\p{M}\\p{N}._-]+", " ").strip();
         if (!plain.isEmpty() && known.size() < MAX_NAMES) {
             known.add(Bounds.abridge(plain, MAX_NAME));
         }
-        return kind == Unread.CHARACTERS ? Symbols.UNKNOWN : "[not read]";
+        return kind == UnreadContent.CHARACTERS ? Symbols.UNKNOWN : "[not read]";
     }
 
     /** Returns the mark that stands in its place. */
     String picture(String description) {
-        add(Unread.PICTURE, "");
+        add(UnreadContent.PICTURE, "");
         return description.isBlank() ? "[picture]" : "[picture: " + description.strip() + "]";
     }
 
@@ -62,7 +62,7 @@ final class Omissions {
                         null);
     }
 
-    Set<Unread> kinds() {
+    Set<UnreadContent> kinds() {
         return names.keySet();
     }
 }

@@ -50,7 +50,7 @@ final class PdfAnnotations {
     }
 
     /** Puts what has a place on the sheet, and returns the comments. */
-    List<String> addTo(Sheet sheet, PDPage page, Set<Unread> unread) throws IOException {
+    List<String> addTo(Sheet sheet, PDPage page, Set<UnreadContent> unread) throws IOException {
         var comments = new ArrayList<String>();
         for (PDAnnotation annotation : page.getAnnotations()) {
             PDField field = byWidget.get(annotation.getCOSObject());
@@ -72,15 +72,15 @@ final class PdfAnnotations {
                     text = drawn(annotation, page);
                     if (text.isBlank()) {
                         text = "[picture]";
-                        unread.add(Unread.PICTURE);
+                        unread.add(UnreadContent.PICTURE);
                     }
                 }
                 case "Ink" -> {
                     text = "[handwriting]";
-                    unread.add(Unread.HANDWRITING);
+                    unread.add(UnreadContent.HANDWRITING);
                 }
                 case "StrikeOut" -> strike((PDAnnotationStrikeout) annotation, box, sheet);
-                case "FileAttachment" -> unread.add(Unread.ATTACHMENT);
+                case "FileAttachment" -> unread.add(UnreadContent.ATTACHMENT);
                 default -> {}
             }
             if (!text.isBlank()) {

@@ -63,19 +63,19 @@ final class PdfDrawing extends PdfShapes {
         return new Sheet(glyphs, rules(), tickBoxes(glyphs));
     }
 
-    Set<Unread> unread() {
-        var unread = EnumSet.noneOf(Unread.class);
+    Set<UnreadContent> unread() {
+        var unread = EnumSet.noneOf(UnreadContent.class);
         double pictures = pictureArea()
                 / getPage().getCropBox().getWidth()
                 / getPage().getCropBox().getHeight();
         if (pictures > PICTURE_AREA && !isRecognised) {
-            unread.add(pictures > SCAN_AREA && glyphs.size() < STAMP_GLYPHS ? Unread.SCAN : Unread.PICTURE);
+            unread.add(pictures > SCAN_AREA && glyphs.size() < STAMP_GLYPHS ? UnreadContent.SCAN : UnreadContent.PICTURE);
         }
         if (glyphs.stream().anyMatch(glyph -> glyph.text().equals(Symbols.UNKNOWN))) {
-            unread.add(Unread.CHARACTERS);
+            unread.add(UnreadContent.CHARACTERS);
         }
         if (curves() > 2000 + 10 * glyphs.size()) {
-            unread.add(Unread.HANDWRITING);
+            unread.add(UnreadContent.HANDWRITING);
         }
         return unread;
     }

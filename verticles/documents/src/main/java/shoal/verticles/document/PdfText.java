@@ -32,7 +32,7 @@ final class PdfText {
     private final PdfTags tags;
     private final Layout layout = new Layout();
     private final StringJoiner all = new StringJoiner("\n\n");
-    private final Map<Unread, BitSet> unread = new EnumMap<>(Unread.class);
+    private final Map<UnreadContent, BitSet> unread = new EnumMap<>(UnreadContent.class);
     private boolean hasText;
 
     private PdfText(PDDocument pdf) {
@@ -80,7 +80,7 @@ final class PdfText {
             annotations.unplaced().forEach(this::add);
         }
         if (catalog.getNames() != null && catalog.getNames().getEmbeddedFiles() != null) {
-            tell(Unread.ATTACHMENT);
+            tell(UnreadContent.ATTACHMENT);
         }
         List<String> warnings = unread.entrySet().stream()
                 .map(each -> each.getKey().on(each.getValue().stream().toArray()))
@@ -94,17 +94,17 @@ final class PdfText {
         PDPage page = pdf.getPage(number - 1);
         var drawing = new PdfDrawing(pdf, page, tags.of(page));
         drawing.processPage(page);
-        Set<Unread> lacking = drawing.unread();
+        Set<UnreadContent> lacking = drawing.unread();
         Sheet sheet = drawing.sheet();
         List<String> comments = annotations.addTo(sheet, page, lacking);
         if (!add(layout.of(sheet))) {
-            lacking = Set.of(Unread.BLANK);
+            lacking = Set.of(UnreadContent.BLANK);
         }
         comments.forEach(this::add);
         lacking.forEach(kind -> tell(kind, number));
     }
 
-    private void tell(Unread kind, int... pages) {
+    private void tell(UnreadContent kind, int... pages) {
         all.add("[" + kind.on(pages) + "]");
         IntStream.of(pages).forEach(unread.computeIfAbsent(kind, _ -> new BitSet())::set);
     }

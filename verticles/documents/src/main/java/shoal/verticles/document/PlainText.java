@@ -82,7 +82,7 @@ final class PlainText {
             }
             Document guess = guessed(file, Pages.ALL);
             guess.warnings().forEach(omissions::guess);
-            return guess.fault() == null ? guess.text() : omissions.add(Unread.ELEMENT, "encoding " + label);
+            return guess.fault() == null ? guess.text() : omissions.add(UnreadContent.ELEMENT, "encoding " + label);
         }
     }
 

@@ -128,9 +128,9 @@ final class WebPage {
             case "ol", "ul" -> list(element);
             case "table" -> table(element);
             case "img" -> isOrnament(element) ? "" : " " + omissions.picture(element.attr("alt")) + " ";
-            case "svg" -> element.selectFirst("text") == null ? " " : omissions.add(Unread.DRAWING, "");
+            case "svg" -> element.selectFirst("text") == null ? " " : omissions.add(UnreadContent.DRAWING, "");
             case "canvas", "video", "audio", "iframe", "frame", "object", "embed" ->
-                omissions.add(Unread.ELEMENT, name);
+                omissions.add(UnreadContent.ELEMENT, name);
             case "math" -> formula(element);
             case "input" -> " " + input(element) + " ";
             case "select" ->
@@ -170,7 +170,7 @@ final class WebPage {
         String tex = math.selectFirst("annotation[encoding=application/x-tex]") instanceof Element source
                 ? source.text()
                 : math.attr("alttext");
-        return tex.isBlank() ? omissions.add(Unread.ELEMENT, "math") : "$" + tex + "$";
+        return tex.isBlank() ? omissions.add(UnreadContent.ELEMENT, "math") : "$" + tex + "$";
     }
 
     private static String input(Element input) {

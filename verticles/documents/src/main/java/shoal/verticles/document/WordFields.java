@@ -78,6 +78,6 @@ final class WordFields {
         if (name.equals("MACROBUTTON")) {
             return words.length > 2 ? styles.shown(words[2], run) : "";
         }
-        return SILENT.matcher(name).matches() ? "" : omissions.add(Unread.FIELD, name);
+        return SILENT.matcher(name).matches() ? "" : omissions.add(UnreadContent.FIELD, name);
     }
 }

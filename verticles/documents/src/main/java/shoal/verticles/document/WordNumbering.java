@@ -76,7 +76,7 @@ final class WordNumbering {
                 definitions.getOrDefault(definition, WordPart.NONE).index("lvl", "ilvl"));
         forms.putAll(list.index("lvl", "ilvl"));
         if (forms.isEmpty() && link.exists()) {
-            omissions.add(Unread.NUMBERING, link.value());
+            omissions.add(UnreadContent.NUMBERING, link.value());
         }
         return new Levels(definition, forms, list.index("lvlOverride", "ilvl"), new HashSet<>());
     }

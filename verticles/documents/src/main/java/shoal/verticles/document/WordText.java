@@ -97,7 +97,7 @@ final class WordText {
         return omissions.document(
                 pages,
                 chosen,
-                omissions.kinds().equals(Set.of(Unread.PICTURE))
+                omissions.kinds().equals(Set.of(UnreadContent.PICTURE))
                         ? DocumentFault.NO_TEXT
                         : DocumentFault.NO_KNOWN_CONTENT);
     }
@@ -173,7 +173,7 @@ final class WordText {
                         || name.endsWith("RangeEnd")) {
                     yield "";
                 }
-                yield (HOLDERS.contains(name) ? "" : omissions.add(Unread.ELEMENT, name)) + inside(part);
+                yield (HOLDERS.contains(name) ? "" : omissions.add(UnreadContent.ELEMENT, name)) + inside(part);
             }
         };
     }
@@ -304,7 +304,7 @@ final class WordText {
                     drawing.all("docPr").findFirst().orElse(WordPart.NONE).get("descr"));
         }
         boolean isRule = drawing.all("rect").anyMatch(shape -> shape.get("hr").startsWith("t"));
-        return isRule || !boxes.isBlank() ? "" : omissions.add(Unread.DRAWING, "");
+        return isRule || !boxes.isBlank() ? "" : omissions.add(UnreadContent.DRAWING, "");
     }
 
     private static long pictures(WordPart part) {
@@ -332,7 +332,7 @@ final class WordText {
     }
 
     private String unknownChunk() {
-        return omissions.add(Unread.EMBEDDED, "");
+        return omissions.add(UnreadContent.EMBEDDED, "");
     }
 
     private String note(WordPart reference) {

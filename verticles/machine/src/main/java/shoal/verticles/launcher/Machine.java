@@ -212,7 +212,7 @@ public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
         if (entry.bus() == Membership.Bus.ON_DEMAND) {
             quic.openBusOnDemand(busOpener);
         }
-        now.await(RelayStart.start(quic, profile, has(Part.RENDEZVOUS) ? Role.RENDEZVOUS : membership.role()));
+        now.await(RelaySetup.start(quic, profile, has(Part.RENDEZVOUS) ? Role.RENDEZVOUS : membership.role()));
         return now;
     }
 

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /** An agent of macOS (launchd.plist(5)). It is interactive, since launchd would otherwise throttle its processor and disk. */
-final class Launchd extends UserService {
+final class Launchd extends SystemService {
     private static final String LABEL = "io.github.shoal-llm.shoal";
 
     private final Path home;

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import shoal.verticles.config.Variable;
 
 /** A unit of the user's own systemd (systemd.service(5)). Such a unit cannot wait for the network, so Shoal does that itself. */
-final class Systemd extends UserService {
+final class Systemd extends SystemService {
     private static final String UNIT = "shoal.service";
 
     Systemd(Path home, Map<String, String> variables) {

@@ -12,7 +12,7 @@ import shoal.bridge.library.Windows;
 import shoal.verticles.config.Variable;
 
 /** A logon task of Windows. By default a task would stop on battery and after three days, and run below normal priority. */
-final class TaskScheduler extends UserService {
+final class TaskScheduler extends SystemService {
     /** By its name alone it would be looked for in the current folder first. */
     private static final String SCHTASKS =
             Windows.systemFolder().resolve("schtasks.exe").toString();

@@ -60,7 +60,7 @@ public final class Entrance implements AllowedOrigins {
     @SuppressWarnings("NullAway.Init")
     private Listeners listeners;
 
-    private @Nullable OtherPages otherPages;
+    private @Nullable PageCardExchange otherPages;
     private @Nullable SwarmCertificates certificates;
     private @Nullable NameResponder responder;
 
@@ -91,7 +91,7 @@ public final class Entrance implements AllowedOrigins {
         keys.onChange(wake);
         if (machine != null) {
 
-            var others = new OtherPages(peers, bus, book(), this::wake);
+            var others = new PageCardExchange(peers, bus, book(), this::wake);
             otherPages = others;
             book().onChange(wake);
             book().people().onChange(wake);
@@ -178,7 +178,7 @@ public final class Entrance implements AllowedOrigins {
         return Objects.requireNonNull(machine).book;
     }
 
-    private OtherPages others() {
+    private PageCardExchange others() {
         return Objects.requireNonNull(otherPages);
     }
 
@@ -210,7 +210,7 @@ public final class Entrance implements AllowedOrigins {
     }
 
     private Future<String> grant(PageAccessMessage.EntranceOrder order, String wish) {
-        return book().isAdministrator() && OtherPages.maySeeText(book(), order.from())
+        return book().isAdministrator() && PageCardExchange.maySeeText(book(), order.from())
                 ? vertx.executeBlocking(
                         () -> certificates().grant(wish, book().administrators().contains(order.from())))
                 : Future.failedFuture("this machine gives that one no certificate");

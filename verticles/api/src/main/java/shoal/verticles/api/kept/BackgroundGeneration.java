@@ -11,7 +11,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.text.reply.ReplyEvent;
-import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerCopyInput;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.people.Person;
@@ -64,7 +64,7 @@ final class BackgroundGeneration {
     private final AnswerTranscript transcript;
     private final boolean isTakeover;
     private final Future<?> copied;
-    private final Consumer<AnswerReplicaInput> replica;
+    private final Consumer<AnswerCopyInput> replica;
     private @Nullable Generation generation;
     private long retryTimer = -1;
     private int retries;
@@ -75,7 +75,7 @@ final class BackgroundGeneration {
             KeptAnswer answer,
             boolean isTakeover,
             Future<?> copied,
-            Consumer<AnswerReplicaInput> replica) {
+            Consumer<AnswerCopyInput> replica) {
         this.shared = shared;
         this.answer = answer;
         this.isTakeover = isTakeover;
@@ -112,7 +112,7 @@ final class BackgroundGeneration {
         }
         // A cancelled answer counts as whole, so that it wins over a copy that another machine has gone on with.
         boolean isWhole = !event.has("error") || codeOf(event).equals(ApiException.CANCELLED);
-        replica.accept(new AnswerReplicaInput.Ended(new AnswerTranscript.End(event.toString(), isWhole)));
+        replica.accept(new AnswerCopyInput.Ended(new AnswerTranscript.End(event.toString(), isWhole)));
     }
 
     private static String codeOf(JsonNode event) {
@@ -217,7 +217,7 @@ final class BackgroundGeneration {
 
         private void write(AnswerTranscript.Growth growth) {
             if (!isOver()) {
-                replica.accept(new AnswerReplicaInput.Wrote(growth));
+                replica.accept(new AnswerCopyInput.Wrote(growth));
                 if (detectors.stream().anyMatch(RepetitionDetector::loops)) {
                     setReason(LOOPED);
                     finish(last);
@@ -283,7 +283,7 @@ final class BackgroundGeneration {
             }
             close(refusal);
             if (last.has("choices")) {
-                replica.accept(new AnswerReplicaInput.Wrote(growth(Progress.NONE, rest)));
+                replica.accept(new AnswerCopyInput.Wrote(growth(Progress.NONE, rest)));
                 finish(last);
             } else if (isTakeover
                     && (codeOf(last).isEmpty()

@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.kept.AnswerReplica;
+import shoal.codec.internal.kept.AnswerCopy;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.codec.internal.residency.RequestStatus;
 import shoal.verticles.api.http.ApiException;
@@ -22,11 +22,11 @@ final class KeptAnswer {
 
     final String id;
     final String user;
-    final AnswerReplica replica;
+    final AnswerCopy replica;
     private @Nullable RequestStatus awaited;
     private final Map<HttpServerResponse, AnswerTranscript.Mark> listeners = new HashMap<>();
 
-    KeptAnswer(String id, String user, AnswerReplica replica) {
+    KeptAnswer(String id, String user, AnswerCopy replica) {
         this.id = id;
         this.user = user;
         this.replica = replica;

@@ -16,8 +16,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerCopy;
+import shoal.codec.internal.kept.AnswerCopyInput;
 import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.codec.internal.kept.AnswerReplicationRequest;
 import shoal.codec.internal.kept.AnswerRequestContext;
@@ -61,7 +61,7 @@ public final class KeptAnswerRoutes {
     private final JsonBodyParser bodies;
     private final KeptAnswerPermissions askers;
     private final StandbyTransport standbys;
-    private final AnswerReplicaDriver copies;
+    private final AnswerCopyDriver copies;
     private final KeptAnswerStore shelf;
 
     public KeptAnswerRoutes(
@@ -78,7 +78,7 @@ public final class KeptAnswerRoutes {
         this.bodies = bodies;
         this.askers = askers;
         standbys = new StandbyTransport(peers, cluster, models.clusterView());
-        copies = new AnswerReplicaDriver(
+        copies = new AnswerCopyDriver(
                 vertx,
                 standbys,
                 new BackgroundGeneration.Shared(vertx, bodies, budget, completions, metrics, tracer, askers::person));
@@ -107,7 +107,7 @@ public final class KeptAnswerRoutes {
     public void endRemoved() {
         shelf.all().stream()
                 .filter(each -> askers.isGone(each.user) || isLockedOut(each))
-                .forEach(each -> copies.feed(each, new AnswerReplicaInput.Stop()));
+                .forEach(each -> copies.feed(each, new AnswerCopyInput.Stop()));
     }
 
     /** A finished answer costs nothing more, and stays for its person's other devices. */
@@ -120,11 +120,11 @@ public final class KeptAnswerRoutes {
             String user,
             AnswerTranscript.Question question,
             AnswerRequestContext origin,
-            AnswerReplicaInput first) {
-        var answer = new KeptAnswer(id, user, new AnswerReplica(models.proxy().own(), question, origin));
+            AnswerCopyInput first) {
+        var answer = new KeptAnswer(id, user, new AnswerCopy(models.proxy().own(), question, origin));
         copies.add(answer, first);
         if (isLockedOut(answer)) {
-            copies.feed(answer, new AnswerReplicaInput.Stop());
+            copies.feed(answer, new AnswerCopyInput.Stop());
         }
         return answer;
     }
@@ -157,7 +157,7 @@ public final class KeptAnswerRoutes {
                             user,
                             question,
                             askers.originNow(ApiKeyAuthenticator.deviceOf(request)),
-                            new AnswerReplicaInput.Begin());
+                            new AnswerCopyInput.Begin());
                 })
                 .onFailure(request::fail)
                 .onSuccess(answer -> listen(answer, request));
@@ -247,9 +247,9 @@ public final class KeptAnswerRoutes {
         String id = id(request);
         String user = models.clusterView().user(request);
         if (shelf.find(id, Users.who(user)) instanceof KeptAnswer known) {
-            copies.feed(known, new AnswerReplicaInput.Stop());
+            copies.feed(known, new AnswerCopyInput.Stop());
         } else {
-            add(id, user, AnswerTranscript.Question.NONE, AnswerRequestContext.ANY, new AnswerReplicaInput.Stop());
+            add(id, user, AnswerTranscript.Question.NONE, AnswerRequestContext.ANY, new AnswerCopyInput.Stop());
         }
         if (!models.clusterView().isForwarded(request)) {
             standbys.tellAll(id + "/stop", user);
@@ -263,7 +263,7 @@ public final class KeptAnswerRoutes {
             throw ApiException.of(403, "permission_error", "only the swarm's machines send copies of answers");
         }
         try {
-            var received = new AnswerReplicaInput.Received(from, AnswerReplicationRequest.read(message.getBytes()));
+            var received = new AnswerCopyInput.Received(from, AnswerReplicationRequest.read(message.getBytes()));
             AnswerReplicationReply reply =
                     receive(id(request), models.clusterView().user(request), received);
             JsonResponses.write(request, 200, AnswerReplicationJson.write(reply));
@@ -272,7 +272,7 @@ public final class KeptAnswerRoutes {
         }
     }
 
-    private AnswerReplicationReply receive(String id, String user, AnswerReplicaInput.Received received) {
+    private AnswerReplicationReply receive(String id, String user, AnswerCopyInput.Received received) {
         if (shelf.find(id, user) instanceof KeptAnswer known) {
             return copies.receive(known, received);
         }

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerReplica;
+import shoal.codec.internal.kept.AnswerCopy;
 import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.codec.internal.kept.AnswerReplicationRequest;
 import shoal.codec.wire.Feature;
@@ -78,7 +78,7 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
     /** Sends each a probe, and completes with the replies that come in time. */
     Future<Map<NodeId, AnswerReplicationReply>> askAll(String path, String user) {
         Map<NodeId, AnswerReplicationReply> replies = new TreeMap<>();
-        Future<Void> deadline = peers.vertx().timer(AnswerReplica.PROBE.toMillis());
+        Future<Void> deadline = peers.vertx().timer(AnswerCopy.PROBE.toMillis());
         return connected()
                 .compose(all -> Future.join(all.stream()
                         .map(machine -> send(machine, path, user, new AnswerReplicationRequest.Probe(false), deadline)

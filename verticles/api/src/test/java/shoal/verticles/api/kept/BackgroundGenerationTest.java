@@ -12,8 +12,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerCopy;
+import shoal.codec.internal.kept.AnswerCopyInput;
 import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiMetrics;
@@ -52,13 +52,13 @@ final class BackgroundGenerationTest {
                 AnswerTranscript.COMPLETION,
                 ByteBuffer.wrap(("[\"" + "a".repeat(20_000) + "\"]").getBytes(StandardCharsets.UTF_8)));
         var answer = new KeptAnswer(
-                "kept", "ann", new AnswerReplica(Identity.create().nodeId(), question, AnswerRequestContext.ANY));
-        var ended = new CompletableFuture<AnswerReplicaInput>();
+                "kept", "ann", new AnswerCopy(Identity.create().nodeId(), question, AnswerRequestContext.ANY));
+        var ended = new CompletableFuture<AnswerCopyInput>();
         vertx.runOnContext(_ -> {
             new BackgroundGeneration(shared, answer, isTakeover, Future.succeededFuture(), ended::complete).start();
             other.close();
         });
-        String event = ((AnswerReplicaInput.Ended) ended.join()).end().event();
+        String event = ((AnswerCopyInput.Ended) ended.join()).end().event();
         assertTrue(event.contains(end), event);
     }
 }

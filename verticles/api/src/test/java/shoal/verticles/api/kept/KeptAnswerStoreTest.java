@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerReplica;
-import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerCopy;
+import shoal.codec.internal.kept.AnswerCopyInput;
 import shoal.codec.internal.kept.AnswerRequestContext;
 import shoal.codec.internal.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiException;
@@ -21,10 +21,10 @@ final class KeptAnswerStoreTest {
     private KeptAnswer begin(String id, String user, int questionBytes) {
         var question = new AnswerTranscript.Question(AnswerTranscript.CHAT, ByteBuffer.allocate(questionBytes));
         return shelf.add(new KeptAnswer(
-                id, user, new AnswerReplica(NodeId.ofPublicKey(new byte[1]), question, AnswerRequestContext.ANY)));
+                id, user, new AnswerCopy(NodeId.ofPublicKey(new byte[1]), question, AnswerRequestContext.ANY)));
     }
 
-    private void change(KeptAnswer answer, AnswerReplicaInput... inputs) {
+    private void change(KeptAnswer answer, AnswerCopyInput... inputs) {
         List.of(inputs).forEach(input -> answer.replica.handle(input, 0));
         shelf.count(answer);
     }
@@ -32,9 +32,9 @@ final class KeptAnswerStoreTest {
     private void finish(String id, String user, int letters) {
         change(
                 begin(id, user, 0),
-                new AnswerReplicaInput.Begin(),
-                new AnswerReplicaInput.Wrote(AnswerTranscript.Growth.ofText("", "a".repeat(letters))),
-                new AnswerReplicaInput.Ended(new AnswerTranscript.End("{}", true)));
+                new AnswerCopyInput.Begin(),
+                new AnswerCopyInput.Wrote(AnswerTranscript.Growth.ofText("", "a".repeat(letters))),
+                new AnswerCopyInput.Ended(new AnswerTranscript.End("{}", true)));
     }
 
     private List<String> keptAfter(Duration time) {
@@ -73,7 +73,7 @@ final class KeptAnswerStoreTest {
     void answersThatEndGiveTheirPlacesBack() {
         finish("awaited", "ann", 1_000);
         for (int i = 0; i < 4_000; i++) {
-            change(begin("a" + i, "ann", 30_000), new AnswerReplicaInput.Stop());
+            change(begin("a" + i, "ann", 30_000), new AnswerCopyInput.Stop());
         }
         List<String> kept = keptAfter(Duration.ZERO);
         assertEquals(List.of("awaited", "a3999"), List.of(kept.getFirst(), kept.getLast()));

@@ -29,7 +29,7 @@ import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
 import shoal.verticles.service.Restarts;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -189,7 +189,7 @@ final class Background {
 
     private boolean isService(List<String> options) throws IOException {
         return environment.home().directory() != null
-                && UserService.ofSystem(environment).isInstalledFor(machine.path(), options);
+                && SystemService.ofSystem(environment).isInstalledFor(machine.path(), options);
     }
 
     /** Starts the machine's service if it has one and the user has given no options, and else a process. Returns whether it runs. */
@@ -201,7 +201,7 @@ final class Background {
     private boolean start(Start how, List<String> program) throws IOException, InterruptedException {
         environment.println("It runs in the background: shoal logs shows what it says, shoal down ends it.");
         if (how.asService) {
-            UserService.ofSystem(environment).start();
+            SystemService.ofSystem(environment).start();
             return awaitStart(() -> true);
         }
         ProcessBuilder builder = environment.child(command(program, how.options));

@@ -66,7 +66,7 @@ import shoal.verticles.launcher.RouterCheck;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.quic.SocketBuffers;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Checks whether this machine can run a node, and names a remedy for each problem. */
@@ -522,7 +522,7 @@ public final class DoctorCommand implements Callable<Integer> {
             not(Verdict.NOTE, "local network", LocalNetworkPermission.REFUSED, LocalNetworkPermission.REMEDY);
         } else if (LocalNetworkPermission.isNeeded()
                 && environment.home().directory() != null
-                && UserService.ofSystem(environment).isInstalled()) {
+                && SystemService.ofSystem(environment).isInstalled()) {
             not(
                     Verdict.NOTE,
                     "local network",

@@ -17,7 +17,7 @@ import shoal.verticles.machine.SettingScope;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.models.SwarmSwitchMigration;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
 record OwnSwarm(Environment environment, MachineStore machine) {
@@ -28,7 +28,7 @@ record OwnSwarm(Environment environment, MachineStore machine) {
      */
     boolean giveWay(@Nullable Boolean bring, BufferedReader keyboard) throws IOException, InterruptedException {
         if (environment.home().directory() != null
-                && UserService.ofSystem(environment).isInstalledFor(machine.path())) {
+                && SystemService.ofSystem(environment).isInstalledFor(machine.path())) {
             throw new ProfileException("a service starts this machine's own swarm. Run shoal service uninstall,"
                     + " join, and then install it again.");
         }

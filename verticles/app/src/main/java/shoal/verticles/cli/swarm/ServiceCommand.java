@@ -18,7 +18,7 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.EnvironmentSettings;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 
 /** Has the operating system start this machine's swarm by itself. */
 @Command(
@@ -70,7 +70,7 @@ public final class ServiceCommand implements Callable<Integer> {
         if (action != Action.INSTALL && !options.isEmpty()) {
             throw new ProfileException("only shoal service install takes options of up or join.");
         }
-        UserService service = UserService.ofSystem(environment);
+        SystemService service = SystemService.ofSystem(environment);
         if (action == Action.INSTALL) {
             return install(service, store.find());
         }
@@ -103,7 +103,7 @@ public final class ServiceCommand implements Callable<Integer> {
         return runs ? CommandLine.ExitCode.OK : NOT_RUNNING;
     }
 
-    private int install(UserService service, MachineStore machine) throws IOException, InterruptedException {
+    private int install(SystemService service, MachineStore machine) throws IOException, InterruptedException {
         checkOptions(machine);
         if (service.isInstalled() && !service.isInstalledFor(machine.path())) {
             throw new IOException(

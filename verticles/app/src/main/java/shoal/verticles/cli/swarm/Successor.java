@@ -22,7 +22,7 @@ import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.models.SwarmSwitchMigration;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Makes a member the owner of a new swarm, which has the name, the settings, the people and the models of its old one. */
@@ -30,7 +30,7 @@ record Successor(Environment environment, MachineStore member) {
     void found() throws IOException, InterruptedException {
         requireOrphaned();
         if (environment.home().directory() != null
-                && UserService.ofSystem(environment).isInstalledFor(member.path())) {
+                && SystemService.ofSystem(environment).isInstalledFor(member.path())) {
             throw new ProfileException(
                     "a service starts this machine as a member. Run shoal service uninstall, found the successor, and then install it again.");
         }

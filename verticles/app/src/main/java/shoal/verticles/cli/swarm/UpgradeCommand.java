@@ -28,7 +28,7 @@ import shoal.verticles.machine.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.OwnProgram;
-import shoal.verticles.service.UserService;
+import shoal.verticles.service.SystemService;
 
 /** Replaces this machine's Shoal by an administrator's newer one. Only this command does that, and never an order of another machine. */
 @Command(
@@ -92,7 +92,7 @@ public final class UpgradeCommand implements Callable<Integer> {
         background.tellLostVariables(how);
         var finish = new ArrayList<String>();
         if (how.asService()) {
-            UserService service = UserService.ofSystem(environment);
+            SystemService service = SystemService.ofSystem(environment);
             if (!service.isInstalledFor(
                     machine.path(), List.of(installation.link().toString()))) {
                 throw new IOException(

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.w3c.dom.NodeList;
 
 /** A user's paths stay one word each in every system's definition. */
-class UserServiceTest {
+class SystemServiceTest {
     private static final List<String> COMMAND =
             List.of("/opt/a b/java", "--store", "/home/ann & <bob>/100% $HOME \"x\"\\");
     private static final Path HOME = Path.of("home");
@@ -90,6 +90,6 @@ class UserServiceTest {
         assertTrue(texts(task, "Arguments").getFirst().startsWith("\"-Dshoal.variable.HF_HOME=/mnt/a & b\" "));
         var properties = new Properties();
         properties.putAll(Map.of("shoal.variable.HF_HOME", "/mnt/a & b", "shoal.parent", "1"));
-        assertEquals(variables, UserService.variablesOf(properties));
+        assertEquals(variables, SystemService.variablesOf(properties));
     }
 }

@@ -12,7 +12,7 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.internal.kept.SimKeepers.Keeper;
 import shoal.codec.wire.Progress;
 
-final class AnswerReplicaTest {
+final class AnswerCopyTest {
     private final SimKeepers world = new SimKeepers(1);
     private final Keeper desk = world.join(true);
     private final Keeper laptop = world.join(true);
@@ -40,7 +40,7 @@ final class AnswerReplicaTest {
     @Test
     void aRivalHasTheCancelledAnswerOnceItStopsWriting() {
         letBothWrite();
-        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.CANCELLED));
+        desk.feed(new AnswerCopyInput.Ended(SimKeepers.CANCELLED));
         laptop.millisPerByte = 100;
         laptop.moveTo(0);
         world.sim.runUntil(() -> world.writers().isEmpty(), Duration.ofSeconds(5));
@@ -53,7 +53,7 @@ final class AnswerReplicaTest {
     void aRivalKeepsItsCopyForAWhileIfAnOlderWinnerSendsNone() {
         desk.repliesBare = true;
         letBothWrite();
-        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.FINISHED));
+        desk.feed(new AnswerCopyInput.Ended(SimKeepers.FINISHED));
         laptop.millisPerByte = 10_000;
         laptop.moveTo(0);
         world.run(5);
@@ -76,7 +76,7 @@ final class AnswerReplicaTest {
         desk.ask();
         world.run(1);
         laptop.delayMillis = 5;
-        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.FAILED));
+        desk.feed(new AnswerCopyInput.Ended(SimKeepers.FAILED));
         world.run(60);
 
         assertEquals(0, world.takeovers);
@@ -86,7 +86,7 @@ final class AnswerReplicaTest {
     @Test
     void aStopReachesARival() {
         letBothWrite();
-        desk.feed(new AnswerReplicaInput.Stop());
+        desk.feed(new AnswerCopyInput.Stop());
         laptop.moveTo(0);
         world.run(5);
         assertTrue(laptop.has(text -> text.isOver() && text.content().isEmpty()));
@@ -97,7 +97,7 @@ final class AnswerReplicaTest {
         laptop.millisPerByte = 1000;
         desk.ask();
         world.run(2);
-        desk.feed(new AnswerReplicaInput.Ended(SimKeepers.FINISHED));
+        desk.feed(new AnswerCopyInput.Ended(SimKeepers.FINISHED));
         world.run(60);
         assertNull(laptop.replica);
         world.run(120);

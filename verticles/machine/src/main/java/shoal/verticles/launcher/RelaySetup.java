@@ -16,11 +16,11 @@ import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.quic.RelayPolicy;
 
 /** Applies a profile's section {@code relay} to an endpoint. */
-public final class RelayStart {
+public final class RelaySetup {
     /** A dead relay or bootstrap must not hold the start up; it is tried on in the background. */
     private static final long TIMEOUT_MILLIS = 2500;
 
-    private RelayStart() {}
+    private RelaySetup() {}
 
     /**
      * Begins to relay if the role does, and registers at the named relays and at the bootstraps that offer it.

@@ -3,7 +3,7 @@ package shoal.verticles.document;
 import java.util.Collection;
 
 /** What a document shows and its text lacks. The model is told in the text, and the user in a warning. */
-enum Unread {
+enum UnreadContent {
     BLANK(""),
     SCAN("a scan or a picture that fills the page"),
     PICTURE("pictures"),
@@ -18,7 +18,7 @@ enum Unread {
 
     private final String what;
 
-    Unread(String what) {
+    UnreadContent(String what) {
         this.what = what;
     }
 

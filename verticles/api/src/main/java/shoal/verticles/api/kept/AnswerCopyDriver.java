@@ -15,14 +15,14 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerReplicaEffect;
-import shoal.codec.internal.kept.AnswerReplicaInput;
+import shoal.codec.internal.kept.AnswerCopyEffect;
+import shoal.codec.internal.kept.AnswerCopyInput;
 import shoal.codec.internal.kept.AnswerReplicationReply;
 import shoal.verticles.driver.EffectLoop;
 import shoal.verticles.driver.StateMachineDriver;
 
-/** Drives the {@link AnswerReplica} of each kept answer in the store. One event loop. */
-final class AnswerReplicaDriver {
+/** Drives the {@link AnswerCopy} of each kept answer in the store. One event loop. */
+final class AnswerCopyDriver {
     /** So many finished answers go to a returning standby at a time. A day's would take all streams of its connection. */
     private static final int RESENT_AT_ONCE = 32;
 
@@ -34,7 +34,7 @@ final class AnswerReplicaDriver {
     private final SequencedSet<KeptAnswer> toResend = new LinkedHashSet<>();
     private final Set<KeptAnswer> resending = new HashSet<>();
 
-    AnswerReplicaDriver(Vertx vertx, StandbyTransport standbys, BackgroundGeneration.Shared writers) {
+    AnswerCopyDriver(Vertx vertx, StandbyTransport standbys, BackgroundGeneration.Shared writers) {
         this.vertx = vertx;
         this.standbys = standbys;
         this.writers = writers;
@@ -45,9 +45,9 @@ final class AnswerReplicaDriver {
     }
 
     /** @param first makes a writer, a copy or a stopped answer of it @throws ApiException if the shelf has no room */
-    void add(KeptAnswer answer, AnswerReplicaInput first) {
+    void add(KeptAnswer answer, AnswerCopyInput first) {
         // The shelf must know the answer's size and state, but no effect may run before it has agreed.
-        List<AnswerReplicaEffect> effects = answer.replica.handle(first, StateMachineDriver.nowNanos());
+        List<AnswerCopyEffect> effects = answer.replica.handle(first, StateMachineDriver.nowNanos());
         shelf.add(answer);
         if (shelf.holds(answer)) {
             var driver = new Driver(answer);
@@ -57,13 +57,13 @@ final class AnswerReplicaDriver {
         }
     }
 
-    void feed(KeptAnswer answer, AnswerReplicaInput input) {
+    void feed(KeptAnswer answer, AnswerCopyInput input) {
         if (drivers.get(answer) instanceof Driver driver) {
             driver.feed(input);
         }
     }
 
-    AnswerReplicationReply receive(KeptAnswer answer, AnswerReplicaInput.Received message) {
+    AnswerReplicationReply receive(KeptAnswer answer, AnswerCopyInput.Received message) {
         Driver driver = Objects.requireNonNull(drivers.get(answer));
         Promise<AnswerReplicationReply> reply = Promise.promise();
         driver.respond = reply::complete;
@@ -73,7 +73,7 @@ final class AnswerReplicaDriver {
     }
 
     private void dropped(KeptAnswer answer) {
-        feed(answer, new AnswerReplicaInput.Dropped());
+        feed(answer, new AnswerCopyInput.Dropped());
         drivers.remove(answer);
         toResend.remove(answer);
     }
@@ -91,14 +91,14 @@ final class AnswerReplicaDriver {
         while (resending.size() < RESENT_AT_ONCE && !toResend.isEmpty()) {
             KeptAnswer answer = toResend.removeLast();
             resending.add(answer);
-            feed(answer, new AnswerReplicaInput.Resend());
+            feed(answer, new AnswerCopyInput.Resend());
         }
     }
 
     /** A {@link StateMachineDriver} would defer the inputs of HTTP requests, each of which has a context of its own. */
     private final class Driver {
         private final KeptAnswer answer;
-        private final EffectLoop<AnswerReplicaInput, AnswerReplicaEffect> loop;
+        private final EffectLoop<AnswerCopyInput, AnswerCopyEffect> loop;
         private final Map<Long, Promise<Void>> calls = new HashMap<>();
         private Consumer<AnswerReplicationReply> respond = _ -> {};
         private Promise<Void> copied = Promise.promise();
@@ -111,7 +111,7 @@ final class AnswerReplicaDriver {
             loop = new EffectLoop<>(answer.replica, this::carryOut, (_, _) -> shelf.remove(answer));
         }
 
-        void feed(AnswerReplicaInput input) {
+        void feed(AnswerCopyInput input) {
             if (loop.feed(input)) {
                 setTimer();
             }
@@ -126,52 +126,52 @@ final class AnswerReplicaDriver {
                         .toMillis();
                 timer = vertx.setTimer(Math.max(0, millis) + 1, _ -> {
                     timerNanos = Long.MAX_VALUE;
-                    feed(new AnswerReplicaInput.Tick());
+                    feed(new AnswerCopyInput.Tick());
                 });
             }
         }
 
-        void carryOut(AnswerReplicaEffect effect) {
+        void carryOut(AnswerCopyEffect effect) {
             switch (effect) {
-                case AnswerReplicaEffect.StartWriting(boolean isTakeover) -> {
+                case AnswerCopyEffect.StartWriting(boolean isTakeover) -> {
                     copied = Promise.promise();
                     writer = new BackgroundGeneration(writers, answer, isTakeover, copied.future(), this::feed);
                     writer.start();
                 }
-                case AnswerReplicaEffect.StopWriting() -> {
+                case AnswerCopyEffect.StopWriting() -> {
                     Objects.requireNonNull(writer).cancel();
                     writer = null;
                 }
-                case AnswerReplicaEffect.Changed() -> {
+                case AnswerCopyEffect.Changed() -> {
                     shelf.count(answer);
                     answer.changed();
                 }
-                case AnswerReplicaEffect.HangUp() -> answer.hangUp("");
-                case AnswerReplicaEffect.FindStandbys() ->
-                    standbys.connected().onSuccess(all -> feed(new AnswerReplicaInput.Standbys(all)));
-                case AnswerReplicaEffect.Send send -> send(send);
-                case AnswerReplicaEffect.Abandon(long call) ->
+                case AnswerCopyEffect.HangUp() -> answer.hangUp("");
+                case AnswerCopyEffect.FindStandbys() ->
+                    standbys.connected().onSuccess(all -> feed(new AnswerCopyInput.Standbys(all)));
+                case AnswerCopyEffect.Send send -> send(send);
+                case AnswerCopyEffect.Abandon(long call) ->
                     Optional.ofNullable(calls.remove(call)).ifPresent(Promise::complete);
-                case AnswerReplicaEffect.Respond(AnswerReplicationReply reply) -> respond.accept(reply);
-                case AnswerReplicaEffect.Copied() -> {
+                case AnswerCopyEffect.Respond(AnswerReplicationReply reply) -> respond.accept(reply);
+                case AnswerCopyEffect.Copied() -> {
                     copied.tryComplete();
                     vertx.runOnContext(_ -> {
                         resending.remove(answer);
                         resend();
                     });
                 }
-                case AnswerReplicaEffect.Drop() -> shelf.remove(answer);
+                case AnswerCopyEffect.Drop() -> shelf.remove(answer);
             }
         }
 
-        private void send(AnswerReplicaEffect.Send wish) {
+        private void send(AnswerCopyEffect.Send wish) {
             long call = wish.call();
             Promise<Void> givenUp = Promise.promise();
             calls.put(call, givenUp);
             standbys.send(wish.to(), answer.id + "/copy", answer.user, wish.message(), givenUp.future())
                     .onComplete(reply -> {
                         calls.remove(call);
-                        feed(new AnswerReplicaInput.Replied(call, reply.result()));
+                        feed(new AnswerCopyInput.Replied(call, reply.result()));
                     });
         }
     }

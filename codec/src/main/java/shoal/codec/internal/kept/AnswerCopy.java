@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
  * higher term. No majority is needed, so a partition may have two writers until they meet. The loser keeps its transcript until the
  * winner's has arrived, since the winner may die first.
  */
-public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerReplicaEffect> {
+public final class AnswerCopy implements Machine<AnswerCopyInput, AnswerCopyEffect> {
     /** How long a machine is given to say what it has. */
     public static final Duration PROBE = Duration.ofSeconds(2);
 
@@ -68,7 +68,7 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
     private final Set<Long> probes = new TreeSet<>();
 
     /** @param question is {@link AnswerTranscript.Question#NONE} for a replica that begins with a snapshot or a stop */
-    public AnswerReplica(NodeId self, AnswerTranscript.Question question, AnswerRequestContext origin) {
+    public AnswerCopy(NodeId self, AnswerTranscript.Question question, AnswerRequestContext origin) {
         this.self = self;
         this.origin = origin;
         transcript = new AnswerTranscript(question);
@@ -106,38 +106,38 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
     }
 
     @Override
-    public List<AnswerReplicaEffect> handle(AnswerReplicaInput input, long now) {
+    public List<AnswerCopyEffect> handle(AnswerCopyInput input, long now) {
         if (isDropped) {
             return List.of();
         }
         switch (input) {
-            case AnswerReplicaInput.Begin() -> write(false, now);
-            case AnswerReplicaInput.Wrote _, AnswerReplicaInput.Ended _ when !writes -> {}
-            case AnswerReplicaInput.Wrote(AnswerTranscript.Growth growth) -> {
+            case AnswerCopyInput.Begin() -> write(false, now);
+            case AnswerCopyInput.Wrote _, AnswerCopyInput.Ended _ when !writes -> {}
+            case AnswerCopyInput.Wrote(AnswerTranscript.Growth growth) -> {
                 transcript.append(growth);
                 changed(now);
             }
-            case AnswerReplicaInput.Ended(AnswerTranscript.End end) -> {
+            case AnswerCopyInput.Ended(AnswerTranscript.End end) -> {
                 stopWriting();
                 transcript.finish(end);
                 changed(now);
             }
-            case AnswerReplicaInput.Stop() -> stop(now);
-            case AnswerReplicaInput.Dropped() -> {
+            case AnswerCopyInput.Stop() -> stop(now);
+            case AnswerCopyInput.Dropped() -> {
                 rest();
                 isDropped = true;
-                out.add(new AnswerReplicaEffect.HangUp());
+                out.add(new AnswerCopyEffect.HangUp());
             }
-            case AnswerReplicaInput.Resend() -> resend();
-            case AnswerReplicaInput.Standbys(List<NodeId> connected) -> found(connected, now);
-            case AnswerReplicaInput.Received(NodeId from, AnswerReplicationRequest.Probe probe) ->
-                out.add(new AnswerReplicaEffect.Respond(standing(from, probe.wantsCopy(), now)));
-            case AnswerReplicaInput.Received(NodeId from, AnswerReplicationRequest.Push push) ->
-                out.add(new AnswerReplicaEffect.Respond(receive(from, push, now)));
-            case AnswerReplicaInput.Replied replied -> replied(replied.call(), replied.reply(), now);
-            case AnswerReplicaInput.Tick() when now < deadlineNanos -> {}
-            case AnswerReplicaInput.Tick() when !isProbing -> findStandbys();
-            case AnswerReplicaInput.Tick() -> takeOver(now);
+            case AnswerCopyInput.Resend() -> resend();
+            case AnswerCopyInput.Standbys(List<NodeId> connected) -> found(connected, now);
+            case AnswerCopyInput.Received(NodeId from, AnswerReplicationRequest.Probe probe) ->
+                out.add(new AnswerCopyEffect.Respond(standing(from, probe.wantsCopy(), now)));
+            case AnswerCopyInput.Received(NodeId from, AnswerReplicationRequest.Push push) ->
+                out.add(new AnswerCopyEffect.Respond(receive(from, push, now)));
+            case AnswerCopyInput.Replied replied -> replied(replied.call(), replied.reply(), now);
+            case AnswerCopyInput.Tick() when now < deadlineNanos -> {}
+            case AnswerCopyInput.Tick() when !isProbing -> findStandbys();
+            case AnswerCopyInput.Tick() -> takeOver(now);
         }
         return out.drain();
     }
@@ -149,7 +149,7 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
         source = null;
         newsNanos = now;
         replicator = new AnswerReplicator(transcript, out);
-        out.add(new AnswerReplicaEffect.StartWriting(isTakeover));
+        out.add(new AnswerCopyEffect.StartWriting(isTakeover));
         findStandbys();
     }
 
@@ -173,14 +173,14 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
             replicator = new AnswerReplicator(transcript, out);
             findStandbys();
         } else {
-            out.add(new AnswerReplicaEffect.Copied());
+            out.add(new AnswerCopyEffect.Copied());
         }
     }
 
     private void findStandbys() {
         deadlineNanos = NEVER;
         seeksStandbys = true;
-        out.add(new AnswerReplicaEffect.FindStandbys());
+        out.add(new AnswerCopyEffect.FindStandbys());
     }
 
     private void found(List<NodeId> connected, long now) {
@@ -270,7 +270,7 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
         rest();
         if (replaces) {
             transcript = new AnswerTranscript(push.delta().question());
-            out.add(new AnswerReplicaEffect.HangUp());
+            out.add(new AnswerCopyEffect.HangUp());
         }
         transcript.append(push.delta().growth());
         term = push.term();
@@ -349,7 +349,7 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
     private void standBack(long now) {
         // A second silence shows that the writer's news were not just late.
         if (writes || isStale) {
-            out.add(new AnswerReplicaEffect.HangUp());
+            out.add(new AnswerCopyEffect.HangUp());
         }
         rest();
         isStale = true;
@@ -358,7 +358,7 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
 
     private void drop() {
         rest();
-        out.add(new AnswerReplicaEffect.Drop());
+        out.add(new AnswerCopyEffect.Drop());
     }
 
     /** Ends all that this replica does or waits for. */
@@ -367,9 +367,9 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
         if (replicator != null) {
             replicator.abandon();
             replicator = null;
-            out.add(new AnswerReplicaEffect.Copied());
+            out.add(new AnswerCopyEffect.Copied());
         }
-        probes.forEach(call -> out.add(new AnswerReplicaEffect.Abandon(call)));
+        probes.forEach(call -> out.add(new AnswerCopyEffect.Abandon(call)));
         probes.clear();
         isProbing = false;
         seeksStandbys = false;
@@ -379,12 +379,12 @@ public final class AnswerReplica implements Machine<AnswerReplicaInput, AnswerRe
     private void stopWriting() {
         if (writes) {
             writes = false;
-            out.add(new AnswerReplicaEffect.StopWriting());
+            out.add(new AnswerCopyEffect.StopWriting());
         }
     }
 
     private void changed(long atNanos) {
         newsNanos = atNanos;
-        out.add(new AnswerReplicaEffect.Changed());
+        out.add(new AnswerCopyEffect.Changed());
     }
 }

@@ -18,7 +18,7 @@ import shoal.verticles.environment.Environment;
  * What an operating system starts for a user by itself. Each system starts Shoal again after a failure, and not after an exit with 0, so
  * {@code shoal down} needs none of them.
  */
-public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler {
+public abstract sealed class SystemService permits Systemd, Launchd, TaskScheduler {
     /** A task of Windows can have no variables. Its JVM gets each as a property that begins so, and passes it to its child. */
     static final String VARIABLE = "shoal.variable.";
 
@@ -29,13 +29,13 @@ public abstract sealed class UserService permits Systemd, Launchd, TaskScheduler
     private final Path file;
     private final Charset charset;
 
-    UserService(Path file, Charset charset) {
+    SystemService(Path file, Charset charset) {
         this.file = file;
         this.charset = charset;
     }
 
     /** @throws ProfileException if the user has no home directory */
-    public static UserService ofSystem(Environment environment) {
+    public static SystemService ofSystem(Environment environment) {
         String system = System.getProperty("os.name", "");
         Path home = environment.path("~");
         return system.startsWith("Windows")

@@ -13,7 +13,7 @@ import shoal.codec.internal.kept.SimKeepers.Keeper;
 import shoal.codec.sim.SeedSource;
 
 @Tag("serving-seeds")
-final class AnswerReplicaSimTest {
+final class AnswerCopySimTest {
     @ParameterizedTest
     @SeedSource(
             value = 2000,
@@ -45,7 +45,7 @@ final class AnswerReplicaSimTest {
 
         assertEquals(takeovers, world.takeovers, "the writer keeps changing");
         assertTrue(world.writers().size() <= (hasEnded && !mayBeLost ? 0 : 1), () -> "too many write: " + world.all);
-        world.writers().forEach(each -> each.feed(new AnswerReplicaInput.Ended(SimKeepers.FINISHED)));
+        world.writers().forEach(each -> each.feed(new AnswerCopyInput.Ended(SimKeepers.FINISHED)));
         world.run(45);
         assertTrue(
                 !isHeld || mayBeLost || standbys.stream().anyMatch(each -> each.has(AnswerTranscript::isWhole)),
@@ -64,12 +64,12 @@ final class AnswerReplicaSimTest {
             case 1 -> world.join(true);
             case 2, 3 -> victim.delayMillis = random.nextInt(2500);
             case 4 -> victim.tokenMillis = random.nextInt(50, 5000);
-            case 5 -> victim.feed(new AnswerReplicaInput.Ended(SimKeepers.CANCELLED));
+            case 5 -> victim.feed(new AnswerCopyInput.Ended(SimKeepers.CANCELLED));
             case 6 ->
                 victim.feed(
                         random.nextInt(4) == 0
-                                ? new AnswerReplicaInput.Stop()
-                                : new AnswerReplicaInput.Ended(SimKeepers.FAILED));
+                                ? new AnswerCopyInput.Stop()
+                                : new AnswerCopyInput.Ended(SimKeepers.FAILED));
             case 7, 8, 9, 10 -> victim.moveTo(0);
             default -> victim.moveTo(random.nextInt(1, 3));
         }

@@ -20,7 +20,7 @@ import shoal.codec.pipeline.MemoryAccount;
  * @param longestPrompt 0 for a toy
  * @param machines one for each of the scenario's hosts
  */
-record Sizes(
+record SimDimensions(
         int layers,
         long layerBytes,
         long positionBytes,
@@ -49,8 +49,8 @@ record Sizes(
         }
     }
 
-    static Sizes toy(List<Scenario.Host> hosts) {
-        return new Sizes(
+    static SimDimensions toy(List<Scenario.Host> hosts) {
+        return new SimDimensions(
                 TOY_LAYERS,
                 TOY_LAYER_BYTES,
                 0,
@@ -63,7 +63,7 @@ record Sizes(
     }
 
     /** A model of 1 to 150 GB on 2 to 12 machines, which hold it barely or three times over. */
-    static Sizes real(RandomGenerator random) {
+    static SimDimensions real(RandomGenerator random) {
         double bytes = between(random, 1e9, 150e9);
         int layers = random.nextInt(16, 81);
         int width = (int) Math.clamp(Math.cbrt(bytes) * 2.5, 2048, 8192);
@@ -81,7 +81,7 @@ record Sizes(
                         between(random, 30e6, 2e9),
                         between(random, 10e9, 400e9)))
                 .toList();
-        return new Sizes(
+        return new SimDimensions(
                 layers, layerBytes, positionBytes, width, context, (int) between(random, 300, MOST_PROMPT), machines);
     }
 

@@ -30,8 +30,8 @@ import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Reads the other members' {@link PageCard}s, and carries wishes for certificates to the administrators. One event loop. */
-final class OtherPages {
-    private static final Logger LOG = LoggerFactory.getLogger(OtherPages.class);
+final class PageCardExchange {
+    private static final Logger LOG = LoggerFactory.getLogger(PageCardExchange.class);
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     private final PeerNetwork peers;
@@ -45,7 +45,7 @@ final class OtherPages {
 
     private PageCard own = PageCard.CLOSED;
 
-    OtherPages(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Runnable onNews) {
+    PageCardExchange(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Runnable onNews) {
         this.peers = peers;
         this.book = book;
         this.onNews = onNews;
