@@ -119,7 +119,7 @@ test("the shard loader learns which expert follows, and fetches it ahead", async
       for (const index of all) await loader(index);
     }, indices);
   await load(1, 12, 2, 3, 4, 1, 12);
-  for (let turn = 0; turn < 4; turn++) await ensureInTurn(tab, [first(4, 5, 6, 7), { layer: 1, expert: 0 }]);
+  await ensureInTurn(tab, [first(2, 3, 4, 5, 6, 7)]); // These take all the room.
   assert(!(await held(tab)).includes(12));
   await load(1);
   await until(async () => (await held(tab)).includes(12));
