@@ -1,4 +1,4 @@
-/** How much of printed documents Shoal reads rightly, beside pdftotext. */
+/** How much of printed documents Shoal reads rightly, beside pdftotext. Start at {@code DocumentsCommand}. */
 @NullMarked
 package shoal.bench.documents;
 

@@ -1,4 +1,4 @@
-/** Microbenchmarks: one operation against a rival on the same work, in one run, with its answer checked. */
+/** Microbenchmarks: one operation against a rival on the same work, in one run, with its answer checked. Start at {@code MatMulBenchmark}. */
 @NullMarked
 package shoal.bench.micro;
 

@@ -1,4 +1,4 @@
-/** What narrower activations and KV caches cost in perplexity and divergence. */
+/** What narrower activations and KV caches cost in perplexity and divergence. Start at {@code PrecisionCommand}. */
 @NullMarked
 package shoal.bench.precision;
 

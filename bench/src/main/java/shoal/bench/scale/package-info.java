@@ -1,4 +1,4 @@
-/** Simulations that are too large for each test run. */
+/** Simulations that are too large for each test run. Start at {@code SwarmCommand}. */
 @NullMarked
 package shoal.bench.scale;
 

@@ -1,4 +1,4 @@
-/** How well a swarm of processes serves: against one process, with many users, and when its machines are killed. */
+/** How well a swarm of processes serves: against one process, with many users, and when its machines are killed. Start at {@code ServingCommand}. */
 @NullMarked
 package shoal.bench.serving;
 

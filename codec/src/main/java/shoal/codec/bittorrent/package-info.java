@@ -1,4 +1,4 @@
-/** The peer wire of BitTorrent and its extensions, as torrent clients and WebTorrent speak it. */
+/** The peer wire of BitTorrent and its extensions, as torrent clients and WebTorrent speak it. Start at {@code PeerMessage} and {@code FileSpan}. */
 @NullMarked
 package shoal.codec.bittorrent;
 

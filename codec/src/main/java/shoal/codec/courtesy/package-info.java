@@ -1,4 +1,4 @@
-/** When a machine gives way to its user's other programs. */
+/** When a machine gives way to its user's other programs. Start at {@code Courtesy}. See docs/operate/DEVICES.md. */
 @NullMarked
 package shoal.codec.courtesy;
 

@@ -1,4 +1,4 @@
-/** Speculative decoding: which tokens to draft, from which source, and how many to verify. */
+/** Speculative decoding: which tokens to draft, from which source, and how many to verify. Start at {@code DraftPolicy}. See docs/operate/SCHEDULING.md. */
 @NullMarked
 package shoal.codec.draft;
 

@@ -1,4 +1,4 @@
-/** Tensor parallelism: which machines compute a stage together, and which share each one gets. */
+/** Tensor parallelism: which machines compute a stage together, and which share each one gets. Start at {@code GroupPlanner} and {@code Deal}. See docs/operate/PLACEMENT.md. */
 @NullMarked
 package shoal.codec.group;
 

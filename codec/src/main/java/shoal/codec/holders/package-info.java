@@ -1,4 +1,4 @@
-/** Experts on other machines: their Merkle proofs, their holders, and the choice of a source. */
+/** Experts on other machines: their Merkle proofs, their holders, and the choice of a source. Start at {@code RangeProof} and {@code HolderTable}. */
 @NullMarked
 package shoal.codec.holders;
 

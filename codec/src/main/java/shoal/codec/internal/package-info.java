@@ -1,4 +1,4 @@
-/** Types that Shoal's own modules share. This package and those below it are not released, and may change in any version. */
+/** Types that Shoal's own modules share. This package and those below it are not released, and may change in any version. Start at {@code Internal}. */
 @NullMarked
 package shoal.codec.internal;
 

@@ -1,4 +1,4 @@
-/** A node of BitTorrent's Mainline DHT (BEP 5, 32, 42, 43, 44). */
+/** A node of BitTorrent's Mainline DHT (BEP 5, 32, 42, 43, 44). Start at {@code MainlineNode}. */
 @NullMarked
 package shoal.codec.mainline;
 

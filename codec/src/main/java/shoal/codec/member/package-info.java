@@ -1,6 +1,4 @@
-/**
- * A swarm's membership: invitation codes, signed memberships, and the owner's roster. docs/internals/FORMATS.md has the formats.
- */
+/** A swarm's membership: invitation codes, signed memberships, and the owner's roster. docs/internals/FORMATS.md has the formats. Start at {@code Ledger} and {@code Roster}. */
 @NullMarked
 package shoal.codec.member;
 

@@ -1,4 +1,4 @@
-/** Kept prefixes and remote prefill: the file's header, the messages, and the choices (docs/internals/FORMATS.md). */
+/** Kept prefixes and remote prefill: the file's header, the messages, and the choices (docs/internals/FORMATS.md). Start at {@code PrefixChoice}. */
 @NullMarked
 package shoal.codec.prefix;
 

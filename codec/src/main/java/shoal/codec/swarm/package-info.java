@@ -1,4 +1,4 @@
-/** Piece selection and upload scheduling, without bytes, hashes, disk or sockets. */
+/** Piece selection and upload scheduling, without bytes, hashes, disk or sockets. Start at {@code Download} and {@code UploadScheduler}. */
 @NullMarked
 package shoal.codec.swarm;
 

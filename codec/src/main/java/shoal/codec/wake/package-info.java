@@ -1,4 +1,4 @@
-/** When a coordinator has sleeping machines woken. */
+/** When a coordinator has sleeping machines woken. Start at {@code Waking}. */
 @NullMarked
 package shoal.codec.wake;
 

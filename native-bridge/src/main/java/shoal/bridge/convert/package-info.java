@@ -1,4 +1,4 @@
-/** Converts a Hugging Face checkpoint (config.json, a tokenizer, safetensors) to a GGUF file. It reads data only and runs no code. */
+/** Converts a Hugging Face checkpoint (config.json, a tokenizer, safetensors) to a GGUF file. It reads data only and runs no code. Start at {@code ModelConverter}. */
 @NullMarked
 package shoal.bridge.convert;
 

@@ -1,4 +1,4 @@
-/** Runs a mixture with a bounded share of its experts in memory. */
+/** Runs a mixture with a bounded share of its experts in memory. Start at {@code ExpertCache} and {@code PagedModel}. */
 @NullMarked
 package shoal.bridge.expert;
 

@@ -1,4 +1,4 @@
-/** One process that runs a whole model: prompt in, text out. */
+/** One process that runs a whole model: prompt in, text out. Start at {@code LocalGenerator} and {@code Perplexity}. */
 @NullMarked
 package shoal.bridge.generate;
 

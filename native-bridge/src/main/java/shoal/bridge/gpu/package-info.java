@@ -1,4 +1,4 @@
-/** Finds ggml's devices and tries them in a child process, before this one trusts them. */
+/** Finds ggml's devices and tries them in a child process, before this one trusts them. Start at {@code GgmlProvider}. */
 @NullMarked
 package shoal.bridge.gpu;
 

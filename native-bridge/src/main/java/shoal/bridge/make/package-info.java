@@ -1,4 +1,4 @@
-/** Model files made here: of random weights, and quantised from another file. Written in one pass, whole or not at all. */
+/** Model files made here: of random weights, and quantised from another file. Written in one pass, whole or not at all. Start at {@code RandomModel}. */
 @NullMarked
 package shoal.bridge.make;
 

@@ -1,4 +1,4 @@
-/** A slice of a model that runs: mapped bytes in, activations or logits out. */
+/** A slice of a model that runs: mapped bytes in, activations or logits out. Start at {@code Stage} and {@code ModelLayout}. See docs/embed/TOOLS.md. */
 @NullMarked
 package shoal.bridge.model;
 

@@ -1,4 +1,4 @@
-/** Thousands of DHT nodes in virtual time, for tests and benchmarks. */
+/** Thousands of DHT nodes in virtual time, for tests and benchmarks. Start at {@code Population}. */
 @NullMarked
 package shoal.codec.dht.world;
 

@@ -1,4 +1,4 @@
-/** A swarm in virtual time, for tests and benchmarks. */
+/** A swarm in virtual time, for tests and benchmarks. Start at {@code SwarmWorld} and {@code Crowd}. */
 @NullMarked
 package shoal.codec.swarm.world;
 

@@ -1,4 +1,4 @@
-/** Says where a model would fit in a swarm, and how fast it would be. */
+/** Says where a model would fit in a swarm, and how fast it would be. Start at {@code PlacementForecast} and {@code SwarmCapacity}. */
 @NullMarked
 package shoal.verticles.forecast;
 

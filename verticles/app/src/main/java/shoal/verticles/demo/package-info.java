@@ -1,4 +1,4 @@
-/** The whole path on one machine: starts the swarm's processes, watches them, asks them, and ends them. */
+/** The whole path on one machine: starts the swarm's processes, watches them, asks them, and ends them. Start at {@code Demo}. */
 @NullMarked
 package shoal.verticles.demo;
 

@@ -1,4 +1,4 @@
-/** Turns a model's name into a GGUF file: local folders, the Hugging Face hub, its cache, and cached conversions. */
+/** Turns a model's name into a GGUF file: local folders, the Hugging Face hub, its cache, and cached conversions. Start at {@code ModelResolver}. */
 @NullMarked
 package shoal.verticles.hub;
 

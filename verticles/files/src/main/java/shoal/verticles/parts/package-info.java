@@ -1,4 +1,4 @@
-/** Which pieces a part of a model's file needs, and whether the stored ones are intact. */
+/** Which pieces a part of a model's file needs, and whether the stored ones are intact. Start at {@code RequiredPieces} and {@code PartialFileVerifier}. */
 @NullMarked
 package shoal.verticles.parts;
 

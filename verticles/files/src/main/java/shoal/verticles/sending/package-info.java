@@ -1,4 +1,4 @@
-/** Sends the store's files as HTTP responses: ranges, preconditions and the upload limits. */
+/** Sends the store's files as HTTP responses: ranges, preconditions and the upload limits. Start at {@code FileResponses}. */
 @NullMarked
 package shoal.verticles.sending;
 

@@ -1,4 +1,4 @@
-/** Blocking HTTP downloads: trust, proxies, redirects, retries and resumption. */
+/** Blocking HTTP downloads: trust, proxies, redirects, retries and resumption. Start at {@code HttpDownloadClient} and {@code ResumableDownload}. */
 @NullMarked
 package shoal.verticles.web;
 

@@ -1,4 +1,4 @@
-/** Notices a GPU that a machine does not use, and installs ggml for it. */
+/** Notices a GPU that a machine does not use, and installs ggml for it. Start at {@code GpuState} and {@code GgmlInstaller}. */
 @NullMarked
 package shoal.verticles.gpu;
 

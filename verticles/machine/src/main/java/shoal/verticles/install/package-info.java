@@ -1,4 +1,4 @@
-/** Hands Shoal itself to other machines, and installs it for one user. */
+/** Hands Shoal itself to other machines, and installs it for one user. Start at {@code ProgramDistributor} and {@code Installation}. */
 @NullMarked
 package shoal.verticles.install;
 

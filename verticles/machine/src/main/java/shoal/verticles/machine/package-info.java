@@ -1,4 +1,4 @@
-/** The process behind {@code shoal up} and {@code shoal join}: which roles a machine runs, and what its user can ask of it. */
+/** The process behind {@code shoal up} and {@code shoal join}: which roles a machine runs, and what its user can ask of it. Start at {@code RosterMembership}. */
 @NullMarked
 package shoal.verticles.machine;
 

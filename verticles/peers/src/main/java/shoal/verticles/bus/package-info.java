@@ -1,6 +1,4 @@
-/**
- * How verticles talk: JSON envelopes to other machines, immutable records within the process. Alone imports Hazelcast.
- */
+/** How verticles talk: JSON envelopes to other machines, immutable records within the process. Alone imports Hazelcast. Start at {@code CommandBus} and {@code BusAddresses}. */
 @NullMarked
 package shoal.verticles.bus;
 

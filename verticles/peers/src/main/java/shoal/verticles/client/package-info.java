@@ -1,4 +1,4 @@
-/** What a program outside the swarm asks of it over QUIC. */
+/** What a program outside the swarm asks of it over QUIC. Start at {@code GenerateClient} and {@code SwarmProbe}. */
 @NullMarked
 package shoal.verticles.client;
 

@@ -1,4 +1,4 @@
-/** Writes small files whole or not at all. */
+/** Writes small files whole or not at all. Start at {@code AtomicFile} and {@code FileOwnership}. */
 @NullMarked
 package shoal.verticles.disk;
 

@@ -1,4 +1,4 @@
-/** What a command or a machine takes from its process, as one value that {@code main} makes. */
+/** What a command or a machine takes from its process, as one value that {@code main} makes. Start at {@code Environment}. */
 @NullMarked
 package shoal.verticles.environment;
 

@@ -1,4 +1,4 @@
-/** What tests and benches put around machines: processes, network namespaces and bad links. It is not in shoal.jar. */
+/** What tests and benches put around machines: processes, network namespaces and bad links. It is not in shoal.jar. Start at {@code Conditions}. */
 @NullMarked
 package shoal.verticles.lab;
 

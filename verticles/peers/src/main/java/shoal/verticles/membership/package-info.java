@@ -1,4 +1,4 @@
-/** A machine's place in a swarm with invitations: admission, the roster on disk and between members, and the owner's decisions. */
+/** A machine's place in a swarm with invitations: admission, the roster on disk and between members, and the owner's decisions. Start at {@code SwarmStore}. */
 @NullMarked
 package shoal.verticles.membership;
 

@@ -1,4 +1,4 @@
-/** How far a long job has come. */
+/** How far a long job has come. Start at {@code Progress}. */
 @NullMarked
 package shoal.verticles.progress;
 

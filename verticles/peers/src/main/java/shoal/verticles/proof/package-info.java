@@ -1,4 +1,4 @@
-/** Receipts, evidence and verdicts as JSON and as files. */
+/** Receipts, evidence and verdicts as JSON and as files. Start at {@code ProofJson}. */
 @NullMarked
 package shoal.verticles.proof;
 

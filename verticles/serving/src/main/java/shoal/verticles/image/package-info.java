@@ -1,4 +1,4 @@
-/** Decodes image files, within bounds. */
+/** Decodes image files, within bounds. Start at {@code ImageFile}. */
 @NullMarked
 package shoal.verticles.image;
 

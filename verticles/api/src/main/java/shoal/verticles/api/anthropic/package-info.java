@@ -1,4 +1,4 @@
-/** Anthropic's Messages API. */
+/** Anthropic's Messages API. Start at {@code AnthropicRoutes}. */
 @NullMarked
 package shoal.verticles.api.anthropic;
 

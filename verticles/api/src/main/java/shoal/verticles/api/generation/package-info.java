@@ -1,4 +1,4 @@
-/** The one request and the one stream of events onto which each vendor's API is translated. */
+/** The one request and the one stream of events onto which each vendor's API is translated. Start at {@code GenerationRequest} and {@code ResponseWriter}. */
 @NullMarked
 package shoal.verticles.api.generation;
 

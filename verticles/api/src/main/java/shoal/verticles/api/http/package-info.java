@@ -1,4 +1,4 @@
-/** What all routes share: access control, JSON bodies, errors and keep-alive. */
+/** What all routes share: access control, JSON bodies, errors and keep-alive. Start at {@code RoutePermissions} and {@code ApiKeyAuthenticator}. */
 @NullMarked
 package shoal.verticles.api.http;
 

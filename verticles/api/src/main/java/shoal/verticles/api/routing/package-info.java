@@ -1,4 +1,4 @@
-/** Finds the coordinator that serves a model, and forwards requests to it. */
+/** Finds the coordinator that serves a model, and forwards requests to it. Start at {@code ModelRouter}. */
 @NullMarked
 package shoal.verticles.api.routing;
 

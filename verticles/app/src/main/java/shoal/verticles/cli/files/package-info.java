@@ -1,4 +1,4 @@
-/** The commands that move files or manage the store, and the lookup of a model's file by its name. */
+/** The commands that move files or manage the store, and the lookup of a model's file by its name. Start at {@code FetchCommand}. */
 @NullMarked
 package shoal.verticles.cli.files;
 

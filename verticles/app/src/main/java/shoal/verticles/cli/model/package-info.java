@@ -1,4 +1,4 @@
-/** The commands that run, inspect or make a model, and their options. */
+/** The commands that run, inspect or make a model, and their options. Start at {@code GenerateCommand}. */
 @NullMarked
 package shoal.verticles.cli.model;
 

@@ -1,4 +1,4 @@
-/** The commands that start, join, plan or check a swarm. */
+/** The commands that start, join, plan or check a swarm. Start at {@code UpCommand}. */
 @NullMarked
 package shoal.verticles.cli.swarm;
 

@@ -1,4 +1,4 @@
-/** Announces torrents to HTTP, HTTPS and UDP trackers. */
+/** Announces torrents to HTTP, HTTPS and UDP trackers. Start at {@code TrackerDiscovery}. */
 @NullMarked
 package shoal.verticles.torrent.announce;
 

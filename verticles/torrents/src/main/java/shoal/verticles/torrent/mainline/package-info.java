@@ -1,4 +1,4 @@
-/** Finds and announces torrents in the Mainline DHT. */
+/** Finds and announces torrents in the Mainline DHT. Start at {@code MainlineDiscovery}. */
 @NullMarked
 package shoal.verticles.torrent.mainline;
 

@@ -1,4 +1,4 @@
-/** TCP as a transport of the peer wire. */
+/** TCP as a transport of the peer wire. Start at {@code TcpTransport} and {@code Hangup}. */
 @NullMarked
 package shoal.verticles.torrent.tcp;
 
