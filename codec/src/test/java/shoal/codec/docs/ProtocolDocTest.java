@@ -38,7 +38,8 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** docs/internals/PROTOCOL.md says what the code does: its examples are decoded and encoded again, its tables compared. */
 class ProtocolDocTest {
-    private static final String PAGE = page();
+    private static final String PAGE = read("docs/internals/PROTOCOL.md");
+    private static final String EXAMPLES = PAGE + read("codec/src/test/resources/protocol-examples.txt");
 
     /** A fenced block: what stands behind the three back quotes, and its lines. */
     private record Block(String language, String about, String text) {
@@ -145,16 +146,16 @@ class ProtocolDocTest {
 
     private static List<Block> blocks(String language) {
         return Pattern.compile("(?m)^```" + language + " ?(\\S*)\\R((?:(?!```).*\\R)*)```")
-                .matcher(PAGE)
+                .matcher(EXAMPLES)
                 .results()
                 .map(found -> new Block(language, found.group(1), found.group(2)))
                 .toList();
     }
 
-    private static String page() {
+    private static String read(String file) {
         Path repository = Path.of(System.getProperty("shoal.repository", ".."));
         try {
-            return Files.readString(repository.resolve("docs/internals/PROTOCOL.md"));
+            return Files.readString(repository.resolve(file));
         } catch (IOException unreadable) {
             throw new UncheckedIOException(unreadable);
         }
