@@ -90,53 +90,53 @@ final class ShoalCommand implements Runnable {
                     "Every day",
                     List.of(
                             entry("up", UpCommand.class),
+                            entry("invite", InviteCommand.class),
                             entry("join", JoinCommand.class),
+                            entry("people", PeopleCommand.class),
                             entry("run", RunCommand.class),
                             entry("status", StatusCommand.class),
-                            entry("chat", ChatCommand.class),
                             entry("down", DownCommand.class),
-                            entry("restart", RestartCommand.class),
-                            entry("upgrade", UpgradeCommand.class),
-                            entry("logs", LogsCommand.class),
-                            entry("config", ConfigCommand.class),
-                            entry("service", ServiceCommand.class),
-                            entry("pause", RestCommand.Pause.class),
-                            entry("resume", RestCommand.Resume.class))),
-            new Group(
-                    "The swarm's models",
-                    List.of(
+                            entry("launch", LaunchCommand.class),
+                            entry("search", SearchCommand.class),
                             entry("pull", PullCommand.class),
                             entry("list", ListCommand.class),
-                            entry("launch", LaunchCommand.class),
                             entry("ps", PsCommand.class),
                             entry("show", ShowCommand.class),
                             entry("stop", StopCommand.class),
-                            entry("cancel", CancelCommand.class),
-                            entry("cp", CpCommand.class),
-                            entry("create", CreateCommand.class),
                             entry("rm", RmCommand.class))),
             new Group(
-                    "Machines and people",
+                    "This machine",
                     List.of(
-                            entry("invite", InviteCommand.class),
+                            entry("config", ConfigCommand.class),
+                            entry("service", ServiceCommand.class),
+                            entry("logs", LogsCommand.class),
+                            entry("doctor", DoctorCommand.class),
+                            entry("gpu", GpuCommand.class),
+                            entry("restart", RestartCommand.class),
+                            entry("upgrade", UpgradeCommand.class),
+                            entry("pause", RestCommand.Pause.class),
+                            entry("resume", RestCommand.Resume.class),
+                            entry("leave", LeaveCommand.class),
+                            entry("forget", ForgetCommand.class))),
+            new Group(
+                    "The swarm",
+                    List.of(
                             entry("members", MembersCommand.class),
                             entry("remove", RemoveCommand.class),
                             entry("admin", AdminCommand.class),
-                            entry("people", PeopleCommand.class),
-                            entry("leave", LeaveCommand.class),
-                            entry("forget", ForgetCommand.class),
+                            entry("cancel", CancelCommand.class),
+                            entry("cp", CpCommand.class),
+                            entry("create", CreateCommand.class),
                             entry("plan", PlanCommand.class),
-                            entry("doctor", DoctorCommand.class),
-                            entry("gpu", GpuCommand.class),
                             entry("verify", VerifyCommand.class),
                             entry("demo", DemoCommand.class))),
             new Group(
                     "Model files",
                     List.of(
+                            entry("chat", ChatCommand.class),
                             entry("generate", GenerateCommand.class),
                             entry("ls", LsCommand.class),
                             entry("pin", PinCommand.class),
-                            entry("search", SearchCommand.class),
                             entry("inspect", InspectCommand.class),
                             entry("convert", ConvertCommand.class),
                             entry("quantize", QuantizeCommand.class),
@@ -267,7 +267,8 @@ final class ShoalCommand implements Runnable {
                 line.addSubcommand(command.getKey(), command.getValue());
             }
         }
-        line.getCommandSpec()
+        line.setHelpFactory(EverydayFirstHelp::new)
+                .getCommandSpec()
                 .usageMessage()
                 .sectionKeys(List.of(SHORT_SECTION))
                 .sectionMap()

@@ -49,6 +49,21 @@ class ShoalCommandTest {
     }
 
     @Test
+    void aLongHelpBeginsWithTheEverydayOptions() {
+        List<String> options = ShoalCommand.line(Environment.ofProcess(), new String[] {"generate"})
+                .getSubcommands()
+                .get("generate")
+                .getHelp()
+                .optionList()
+                .lines()
+                .filter(line -> line.matches(" {2}(-\\w, | {4})--.*"))
+                .map(line -> line.replaceFirst(".*?(--[a-z-]+).*", "$1"))
+                .toList();
+        assertEquals(List.of("--model", "--prompt", "--chat"), options.subList(0, 3));
+        assertEquals("--version", options.getLast());
+    }
+
+    @Test
     void theFullHelpListsEveryCommandThatIsNotHidden() {
         String help = ShoalCommand.fullHelp(ShoalCommand.line(Environment.ofProcess(), new String[] {"--help-all"}));
         ShoalCommand.COMMANDS.forEach(command -> assertEquals(

@@ -42,7 +42,6 @@ import shoal.verticles.store.ModelSplitter;
         name = "join",
         description = "Join a swarm by an invitation. With --out, put shards together to their model.",
         customSynopsis = {"shoal join [OPTIONS] [INVITATION]", "       shoal join SHARD... --out=FILE [--unverified]"},
-        sortOptions = false,
         mixinStandardHelpOptions = true)
 public final class JoinCommand implements Callable<Integer> {
     @Parameters(

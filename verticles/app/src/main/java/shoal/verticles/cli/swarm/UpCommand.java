@@ -50,7 +50,6 @@ import tools.jackson.databind.JsonNode;
         name = "up",
         aliases = "serve",
         description = "Start a swarm, with a chat page and an API. It prints an invitation for other machines.",
-        sortOptions = false,
         abbreviateSynopsis = true,
         mixinStandardHelpOptions = true)
 public final class UpCommand implements Callable<Integer> {
@@ -68,7 +67,6 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(
             names = "--private",
-            order = MachineOptions.EVERYDAY + 3,
             negatable = true,
             description =
                     "Keep the first and last layers here, so that no other machine sees text or token ids. The choice is remembered.")
@@ -76,7 +74,6 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(
             names = "--context",
-            order = MachineOptions.EVERYDAY + 3,
             paramLabel = "N",
             description =
                     "compute.contextLength: the most tokens of a conversation, 0 for the model's own. It is remembered.")
