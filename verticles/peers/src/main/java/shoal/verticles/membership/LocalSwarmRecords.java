@@ -238,16 +238,16 @@ public final class LocalSwarmRecords {
         return roster().members().stream()
                 .filter(member -> !administration().hasActs()
                         && !member.id().equals(machine())
-                        && !versions.isCurrent(member.id()))
+                        && !versions.has(member.id(), Capability.ADMINISTRATORS))
                 .toList();
     }
 
-    /** Whether a member that computes ran 0.5 or earlier when it was last met. */
+    /** Whether a member that computes lacked {@link Capability#INT8_CACHE} when it was last met. */
     public boolean hasOlderNodes() {
         return roster().members().stream()
                 .anyMatch(member -> member.right().includes(Right.COMPUTE)
                         && !member.id().equals(machine())
-                        && versions.isBeforeSixth(member.id()));
+                        && versions.lacks(member.id(), Capability.INT8_CACHE));
     }
 
     /** This machine's name in the roster. */

@@ -3,11 +3,9 @@ package shoal.verticles.membership;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
@@ -25,8 +23,6 @@ public final class MemberVersions {
     private static final String SECOND = "0.2";
 
     private static final String THIRD = "0.3";
-    private static final Pattern BEFORE_SIXTH = Pattern.compile("0\\.[1-5]\\b");
-    private static final Pattern BEFORE_SEVENTH = Pattern.compile("0\\.[1-6]\\b");
     private static final int MAX_CHARACTERS = 20;
 
     private final SwarmFolder folder;
@@ -52,17 +48,14 @@ public final class MemberVersions {
         return byMachine.getOrDefault(machine.toHex(), "");
     }
 
-    /** Whether it is known to follow administrators. */
-    public boolean isCurrent(NodeId machine) {
-        return !List.of("", SECOND, THIRD).contains(of(machine));
+    /** False for a member that has not been met. */
+    public boolean has(NodeId machine, Capability capability) {
+        return !of(machine).isEmpty() && !lacks(machine, capability);
     }
 
-    boolean isBeforeSixth(NodeId machine) {
-        return BEFORE_SIXTH.matcher(of(machine)).lookingAt();
-    }
-
-    public boolean isBeforeSeventh(NodeId machine) {
-        return BEFORE_SEVENTH.matcher(of(machine)).lookingAt();
+    /** False for a member that has not been met. */
+    public boolean lacks(NodeId machine, Capability capability) {
+        return capability.isLackedBy(of(machine));
     }
 
     /** It blocks if the version is news. */
