@@ -7,12 +7,15 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Verdict;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.page.GroupJson;
-import shoal.verticles.api.page.MachineJson;
+import shoal.verticles.api.page.StatusRecords;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -45,61 +48,69 @@ final class ClusterInfoRoutes {
                 "sequences is '" + wish.getFirst() + "', allowed are 0.." + MAX_SEQUENCES + ", 0 for many");
     }
 
-    static ObjectNode nodes(StatusMessage.SwarmState state, ClusterStateView clusterView) {
-        ObjectNode all = JSON.createObjectNode()
-                .put("model", state.model())
-                .put("ready", state.ready())
-                .put("reason", state.ready() ? null : clusterView.spell(state.trouble()))
-                .put("remedy", clusterView.remedy(state))
-                .put("waits_for_nodes", state.waitsForNodes())
-                .put("generations", state.generations());
-        ArrayNode nodes = all.putArray("nodes");
-        for (StatusMessage.NodeState node : state.nodes()) {
-            ObjectNode entry = nodes.addObject()
-                    .put("id", node.node().toHex())
-                    .put("pid", node.pid())
-                    .put("role", node.role());
-            ArrayNode layers = entry.putArray("layers");
-            node.layers().forEach(range -> layers.addArray().add(range.first()).add(range.last()));
-            if (node.epoch() == null) {
-                entry.putNull("epoch");
-            } else {
-                entry.put("epoch", node.epoch().number());
-            }
-            entry.put("state", node.state()).put("kernels", node.kernels()).put("name", node.name());
-            entry.put("differs", state.differences().get(node.node()));
-            MachineJson.write(entry, node);
-            ArrayNode stages = entry.putArray("stages");
-            node.stages().forEach(range -> stages.add(layers(range)));
-            ArrayNode ways = entry.putArray("ways");
-            node.links()
-                    .forEach(link -> ways.addObject()
-                            .put("to", link.to().toHex())
-                            .put("way", link.way())
-                            .put("why", link.why()));
-        }
-        GroupJson.write(all.putArray("groups"), state.groups());
-        audits(all.putObject("audits"), state.audits());
-        return all;
+    /**
+     * @param user whose prompts alone are shown
+     * @param leader null unless this coordinator leads
+     */
+    static ObjectNode nodes(
+            StatusMessage.SwarmState state, ClusterStateView view, String user, @Nullable NodeId leader) {
+        return (ObjectNode) OrderCodec.json(new ModelStatus(
+                state.model(),
+                state.ready(),
+                state.ready() ? null : view.spell(state.trouble()),
+                view.remedy(state),
+                state.waitsForNodes(),
+                state.generations(),
+                state.nodes().stream()
+                        .map(node -> node(node, state.differences().get(node.node())))
+                        .toList(),
+                StatusRecords.groups(state),
+                audits(state.audits()),
+                state.prompts().stream()
+                        .filter(prompt -> Users.mayRead(user, prompt.user()))
+                        .map(prompt -> new ModelStatus.Prompt(prompt.read(), prompt.tokens(), prompt.text()))
+                        .toList(),
+                leader == null ? null : new ModelStatus.Coordinator(leader.toHex(), view.nameOf(leader)),
+                null));
     }
 
-    private static void audits(ObjectNode json, ProofMessage.AuditState audits) {
-        ArrayNode liars = json.put("percent", audits.percent())
-                .put("checkpoints", audits.checkpoints())
-                .put("confirmed", audits.confirmed())
-                .put("redone", audits.redos())
-                .putArray("liars");
-        for (Verdict verdict : audits.liars()) {
-            liars.addObject()
-                    .put("id", verdict.node().toHex())
-                    .put("charge", verdict.charge())
-                    .put("time", Instant.ofEpochSecond(verdict.epochSeconds()).toString())
-                    .put("judge", verdict.judge().toHex())
-                    .put("evidence", verdict.evidence())
-                    .set("verdict", ProofJson.write(verdict));
-        }
-        ArrayNode excluded = json.put("dissolved", audits.dissolved()).putArray("excluded");
-        audits.excluded().forEach(node -> excluded.add(node.toHex()));
+    private static ModelStatus.Node node(StatusMessage.NodeState node, @Nullable String differs) {
+        return new ModelStatus.Node(
+                node.node().toHex(),
+                node.pid(),
+                node.role(),
+                node.layers().stream().map(ModelStatus::range).toList(),
+                node.epoch() == null ? null : node.epoch().number(),
+                node.state(),
+                node.kernels(),
+                node.name(),
+                differs,
+                StatusRecords.resources(node.means()),
+                node.stages().stream().map(ModelStatus::range).toList(),
+                node.links().stream()
+                        .map(link -> new ModelStatus.Way(link.to().toHex(), link.way(), link.why()))
+                        .toList());
+    }
+
+    private static ModelStatus.Audits audits(ProofMessage.AuditState audits) {
+        return new ModelStatus.Audits(
+                audits.percent(),
+                audits.checkpoints(),
+                audits.confirmed(),
+                audits.redos(),
+                audits.liars().stream().map(ClusterInfoRoutes::liar).toList(),
+                audits.dissolved(),
+                audits.excluded().stream().map(NodeId::toHex).toList());
+    }
+
+    private static ModelStatus.Liar liar(Verdict verdict) {
+        return new ModelStatus.Liar(
+                verdict.node().toHex(),
+                verdict.charge(),
+                Instant.ofEpochSecond(verdict.epochSeconds()).toString(),
+                verdict.judge().toHex(),
+                verdict.evidence(),
+                ProofJson.write(verdict));
     }
 
     static ObjectNode plan(StatusMessage.PlanReply plan) {

@@ -30,8 +30,9 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import shoal.verticles.proof.VerdictFolder;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -83,32 +84,20 @@ record StatusRoutes(
                         .onSuccess(state -> JsonResponses.write(
                                 request,
                                 200,
-                                withCoordinator(
-                                        withPrompts(
-                                                ClusterInfoRoutes.nodes(state, models.clusterView()), state, request),
+                                ClusterInfoRoutes.nodes(
+                                        state,
+                                        models.clusterView(),
+                                        models.clusterView().user(request),
                                         state.leads() ? models.proxy().own() : null))));
     }
 
-    /** A person's prompts are shown to that person alone. */
-    private ObjectNode withPrompts(ObjectNode json, StatusMessage.SwarmState state, RoutingContext request) {
-        ArrayNode prompts = json.putArray("prompts");
-        String user = models.clusterView().user(request);
-        state.prompts().stream()
-                .filter(prompt -> Users.mayRead(user, prompt.user()))
-                .forEach(prompt -> prompts.addObject()
-                        .put("read", prompt.read())
-                        .put("tokens", prompt.tokens())
-                        .put("text", prompt.text()));
-        return json;
-    }
-
     private ObjectNode withCoordinator(ObjectNode json, @Nullable NodeId leader) {
-        if (leader != null) {
-            json.putObject("coordinator")
-                    .put("id", leader.toHex())
-                    .put("name", models.clusterView().nameOf(leader));
-        }
-        return json;
+        return leader == null
+                ? json
+                : json.set(
+                        "coordinator",
+                        OrderCodec.json(new ModelStatus.Coordinator(
+                                leader.toHex(), models.clusterView().nameOf(leader))));
     }
 
     private void loads(RoutingContext request) {

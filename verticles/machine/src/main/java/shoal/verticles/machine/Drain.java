@@ -16,9 +16,9 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.RequestIntakeMode;
 import shoal.verticles.launcher.Machine;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
-import tools.jackson.databind.JsonNode;
 
 /**
  * Lets the answers that need this machine finish before it ends. Whoever waits repeats {@link Order.Drain}. When the orders stop and the
@@ -102,9 +102,8 @@ final class Drain {
         }
         return view.models(swarm)
                 .map(models -> models.stream()
-                        .filter(model -> hasStage(model, swarm.self())
-                                || onlyHere.contains(model.path("model").asString("")))
-                        .mapToInt(model -> model.path("generations").asInt(0))
+                        .filter(model -> hasStage(model, swarm.self()) || onlyHere.contains(model.model()))
+                        .mapToInt(ModelStatus::generations)
                         .sum())
                 .timeout(COORDINATOR_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .otherwise(Math.max(inPipelines, lastReported(swarm, onlyHere)));
@@ -119,12 +118,10 @@ final class Drain {
     }
 
     /** A pipeline that only finishes its answers is not ready, and its coordinator then names no stages. */
-    private static boolean hasStage(JsonNode model, NodeId self) {
-        String ranges = model.path("ready").asBoolean(false) ? "stages" : "layers";
-        return model.path("nodes")
-                .valueStream()
-                .anyMatch(node -> node.path("id").asString("").equals(self.toHex())
-                        && !node.path(ranges).isEmpty());
+    private static boolean hasStage(ModelStatus model, NodeId self) {
+        return model.nodes().stream()
+                .anyMatch(node ->
+                        node.id().equals(self.toHex()) && !(model.ready() ? node.stages() : node.layers()).isEmpty());
     }
 
     private void reopen() {

@@ -15,10 +15,10 @@ import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.WslNat;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.order.MemberOrder;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.SocketBuffers;
-import tools.jackson.databind.JsonNode;
 
 /** What keeps a machine from its full speed or from its network, and that only its user can mend. {@code status} shows it for each member. */
 final class MachineWarnings {
@@ -65,15 +65,13 @@ final class MachineWarnings {
     }
 
     /** Adds the machines that compute other bits than the rest. @param models as {@link SwarmView#models} */
-    static List<Reply.Warning> withDifferences(List<Reply.Warning> warnings, List<JsonNode> models) {
+    static List<Reply.Warning> withDifferences(List<Reply.Warning> warnings, List<ModelStatus> models) {
         Stream<Reply.Warning> differences = models.stream()
-                .flatMap(model -> model.path("nodes").valueStream())
-                .filter(node -> node.path("differs").isString())
-                .map(node -> new Reply.Warning(
-                        node.path("name").asString("").isEmpty()
-                                ? Bounds.abridge(node.path("id").asString(""), SHORT_ID)
-                                : node.path("name").asString(),
-                        Bounds.abridge(node.path("differs").asString(), 2 * MOST_CHARACTERS)))
+                .flatMap(model -> model.nodes().stream())
+                .flatMap(node -> Stream.ofNullable(node.differs())
+                        .map(differs -> new Reply.Warning(
+                                node.name().isEmpty() ? Bounds.abridge(node.id(), SHORT_ID) : node.name(),
+                                Bounds.abridge(differs, 2 * MOST_CHARACTERS))))
                 .distinct();
         return Stream.concat(warnings.stream(), differences).toList();
     }

@@ -21,6 +21,7 @@ import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -142,7 +143,7 @@ public final class SwarmView {
         Future<List<Reply.Copies>> copies = copies(true);
         return clusterState(true)
                 .compose(swarm -> members(swarm)
-                        .compose(roster -> models(swarm).compose(models -> {
+                        .compose(roster -> answers(swarm).compose(models -> {
                             Future<List<Reply.Warning>> warned =
                                     warnings.ofMembers(roster).otherwise(List.of());
                             models.forEach(this::name);
@@ -158,12 +159,18 @@ public final class SwarmView {
                                                     models,
                                                     pages,
                                                     copies.result(),
-                                                    MachineWarnings.withDifferences(warned.result(), models))));
+                                                    MachineWarnings.withDifferences(
+                                                            warned.result(), ModelStatus.read(models)))));
                         })));
     }
 
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
-    public Future<List<JsonNode>> models(SwarmPicture swarm) {
+    public Future<List<ModelStatus>> models(SwarmPicture swarm) {
+        return answers(swarm).map(ModelStatus::read);
+    }
+
+    /** {@code status --json} passes them on whole, also the fields of a later version. */
+    private Future<List<JsonNode>> answers(SwarmPicture swarm) {
         List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
         return onLoop(() ->
                 CoordinatorHttpClient.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorHttpClient.USUAL_BYTES));

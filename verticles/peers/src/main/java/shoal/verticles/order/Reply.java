@@ -35,7 +35,11 @@ public sealed interface Reply {
             @JsonUnwrapped Pages pages,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Copies> copies,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Warning> warnings)
-            implements Reply {}
+            implements Reply {
+        public List<ModelStatus> readModels() {
+            return ModelStatus.read(models);
+        }
+    }
 
     /** @param text one of {@link Warnings#texts} */
     record Warning(String machine, String text) {}

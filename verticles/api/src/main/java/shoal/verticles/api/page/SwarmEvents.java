@@ -11,6 +11,7 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.bus.StatusMessage;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -53,7 +54,7 @@ final class SwarmEvents {
                 .put("tokens_per_second", rate(now.generatedTokens() - before.generatedTokens(), seconds))
                 .put("hop_ms", now.work() == null ? 0 : now.work().hopMedianMicros() / 1000.0);
         writeMachines(json.putArray("nodes"), now);
-        GroupJson.write(json.putArray("groups"), state.groups());
+        json.set("groups", OrderCodec.json(StatusRecords.groups(state)));
         state.audits().excluded().stream().map(NodeId::toHex).forEach(json.putArray("excluded")::add);
         ArrayNode liars = json.putArray("liars");
         state.audits()
@@ -126,7 +127,7 @@ final class SwarmEvents {
                     .putArray("layers");
             machine.layers()
                     .forEach(range -> layers.addArray().add(range.first()).add(range.last()));
-            MachineJson.write(entry, machine);
+            OrderCodec.json(StatusRecords.resources(machine.means())).forEachEntry(entry::set);
         }
     }
 

@@ -9,9 +9,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.NetworkPath;
-import tools.jackson.databind.JsonNode;
 
 /** Tells in a terminal how the machines reach each other. */
 final class LinksText {
@@ -44,17 +44,12 @@ final class LinksText {
                 link(rows, status.roster().machine(), member.name(), way, Objects.toString(member.why(), ""));
             }
         }
-        for (JsonNode model : status.models()) {
+        for (ModelStatus model : status.readModels()) {
             var names = new HashMap<String, String>();
-            model.path("nodes").forEach(node -> names.put(node.path("id").asString(), StatusText.name(node)));
-            for (JsonNode node : model.path("nodes")) {
-                node.path("ways")
-                        .forEach(way -> link(
-                                rows,
-                                StatusText.name(node),
-                                names.get(way.path("to").asString()),
-                                way.path("way").asString(),
-                                way.path("why").asString()));
+            model.nodes().forEach(node -> names.put(node.id(), StatusText.name(node)));
+            for (ModelStatus.Node node : model.nodes()) {
+                node.ways()
+                        .forEach(way -> link(rows, StatusText.name(node), names.get(way.to()), way.way(), way.why()));
             }
         }
         return List.copyOf(rows.values());

@@ -14,10 +14,10 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.SwarmView;
 import shoal.verticles.models.ModelReplicationReport;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
-import tools.jackson.databind.JsonNode;
 
 /** Lists the roster. */
 @Command(name = "members", description = "List the machines of this machine's swarm.", mixinStandardHelpOptions = true)
@@ -41,7 +41,7 @@ public final class MembersCommand implements Callable<Integer> {
         Reply.Status status = found.isRunning() ? found.give(new Order.Status()) : null;
         Reply.Roster roster =
                 status == null ? SwarmView.roster(found.book(), "shoal " + Version.number()) : status.roster();
-        List<JsonNode> models = status == null ? List.of() : status.models();
+        List<ModelStatus> models = status == null ? List.of() : status.readModels();
         environment.println(
                 json
                         ? OrderCodec.json(roster.members())

@@ -9,8 +9,8 @@ import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
-import tools.jackson.databind.JsonNode;
 
 /** Lists a swarm's members in a terminal. */
 final class MembersText {
@@ -25,14 +25,14 @@ final class MembersText {
                 : String.join(", ", names.subList(0, MOST_NAMED)) + " and " + (names.size() - MOST_NAMED) + " more";
     }
 
-    static String table(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies, TerminalSize screen) {
+    static String table(Reply.Roster roster, List<ModelStatus> models, List<Reply.Copies> copies, TerminalSize screen) {
         return Columns.of(screen, rows(roster, models, copies));
     }
 
     /** One row for all members that differ only in name and id. */
     static String summary(Reply.Status status, TerminalSize screen) {
         var alike = new LinkedHashMap<List<String>, List<String>>();
-        for (List<String> row : rows(status.roster(), status.models(), status.copies())) {
+        for (List<String> row : rows(status.roster(), status.readModels(), status.copies())) {
             alike.computeIfAbsent(row.subList(2, row.size()), _ -> new ArrayList<>())
                     .add(row.getFirst());
         }
@@ -44,10 +44,11 @@ final class MembersText {
                         .toList());
     }
 
-    private static List<List<String>> rows(Reply.Roster roster, List<JsonNode> models, List<Reply.Copies> copies) {
+    private static List<List<String>> rows(Reply.Roster roster, List<ModelStatus> models, List<Reply.Copies> copies) {
         var rows = new ArrayList<List<String>>(List.of(List.of("MEMBER", "ID", "ROLE", "STATE", "VERSION")));
         List<String> coordinating = models.stream()
-                .map(model -> model.at("/coordinator/name").asString(""))
+                .flatMap(model -> Stream.ofNullable(model.coordinator()))
+                .map(ModelStatus.Coordinator::name)
                 .toList();
         for (Reply.Member member : roster.members()) {
             String role = member.role();

@@ -27,9 +27,9 @@ import shoal.verticles.machine.OwnerMembership;
 import shoal.verticles.machine.SwarmView;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.AddressScopes;
-import tools.jackson.databind.JsonNode;
 
 /** Tells the owner where the models run, how others join, and which members come and go. It prints from a thread of its own. */
 final class OwnerConsole implements AutoCloseable {
@@ -195,18 +195,17 @@ final class OwnerConsole implements AutoCloseable {
         int ready = 0;
         boolean waitsForNodes = false;
         Set<String> kept = kept();
-        for (JsonNode model : view.await(view.clusterState(false).compose(view::models))) {
-            String name = model.path("model").asString("");
+        for (ModelStatus model : view.await(view.clusterState(false).compose(view::models))) {
+            String name = model.model();
             if (!name.isEmpty() && !kept.contains(name)) {
                 continue;
             }
             String stages = stages(model);
-            boolean isReady = model.path("ready").asBoolean(false) && !stages.isEmpty();
+            boolean isReady = model.ready() && !stages.isEmpty();
             String state = isReady
                     ? "ready on " + stages
-                    : "not ready: " + model.path("reason").asString("").replaceFirst("^the swarm is not ready: ", "")
-                            + StatusText.remedy(model);
-            waitsForNodes |= model.path("waits_for_nodes").asBoolean(false);
+                    : "not ready: " + StatusText.whyNotReady(model).replaceFirst("^the swarm is not ready: ", "");
+            waitsForNodes |= model.waitsForNodes();
             waitsForMachines |= waitsForNodes && System.nanoTime() - waitsSinceNanos > OWN_NODE_DELAY.toNanos();
             if (isReady) {
                 ready++;
@@ -234,21 +233,16 @@ final class OwnerConsole implements AutoCloseable {
                 .collect(Collectors.toSet());
     }
 
-    private String stages(JsonNode model) {
-        List<JsonNode> serving = model.path("nodes")
-                .valueStream()
-                .filter(node -> !node.path("stages").isEmpty())
-                .sorted(Comparator.comparingInt(
-                        node -> node.path("stages").path(0).path(0).asInt()))
+    private String stages(ModelStatus model) {
+        List<ModelStatus.Node> serving = model.nodes().stream()
+                .filter(node -> !node.stages().isEmpty())
+                .sorted(Comparator.comparingInt(StatusText::firstLayer))
                 .toList();
         return serving.size() == 1
-                        && serving.getFirst()
-                                .path("id")
-                                .asString()
-                                .equals(book.machine().toHex())
+                        && serving.getFirst().id().equals(book.machine().toHex())
                 ? "this machine alone"
                 : serving.stream()
-                        .map(node -> StatusText.name(node) + " (layers " + StatusText.layers(node.path("stages")) + ")")
+                        .map(node -> StatusText.name(node) + " (layers " + StatusText.layers(node.stages()) + ")")
                         .collect(Collectors.joining(", "));
     }
 

@@ -54,8 +54,8 @@ final class PlanText {
                         .add(stage.path("layers"));
             }
             String where = load.path("pipelines").size() == 1 ? "" : " in pipeline " + ++number;
-            layers.forEach((id, ranges) -> rows.add(
-                    List.of("  " + PlanCommand.name(id), "computes layers " + StatusText.layers(ranges) + where)));
+            layers.forEach((id, ranges) ->
+                    rows.add(List.of("  " + PlanCommand.name(id), "computes layers " + layers(ranges) + where)));
             placed.addAll(layers.keySet());
         }
         plan.path("nodes")
@@ -162,7 +162,7 @@ final class PlanText {
                 .filter(stage -> stage.path("node").asString().equals(id))
                 .forEach(stage -> ranges.add(stage.path("layers")));
         return Stream.of(
-                        ranges.isEmpty() ? "" : "computes layers " + StatusText.layers(ranges),
+                        ranges.isEmpty() ? "" : "computes layers " + layers(ranges),
                         ChoiceText.help(plan.path("choices"), id).replace('-', '–'),
                         chosen.path("shares").has(id)
                                 ? "holds experts "
@@ -172,6 +172,12 @@ final class PlanText {
                 .collect(Collectors.joining(", and "));
     }
 
+    private static String layers(JsonNode ranges) {
+        return StatusText.layers(ranges.valueStream()
+                .map(range -> List.of(range.path(0).asInt(), range.path(1).asInt()))
+                .toList());
+    }
+
     private static String whyIdle(JsonNode node) {
         String why = !node.has("with")
                 ? "is not needed"
@@ -179,6 +185,6 @@ final class PlanText {
         return why
                 + (node.path("copies").isEmpty()
                         ? ""
-                        : "; it keeps layers " + StatusText.layers(node.path("copies")) + " in reserve");
+                        : "; it keeps layers " + layers(node.path("copies")) + " in reserve");
     }
 }

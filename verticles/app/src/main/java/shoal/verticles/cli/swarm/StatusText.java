@@ -21,9 +21,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
+import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Lays a swarm's status out for a terminal. Other machines wrote much of it, so all of it is made printable. */
 final class StatusText {
@@ -66,8 +65,8 @@ final class StatusText {
                 + forPeople(status.pages()));
         parts.add(troubles(status, size));
         boolean isBrief = !details && size.columns() < Integer.MAX_VALUE; // Scripts read the tables.
-        parts.add(status.models().stream()
-                .sorted(Comparator.comparing(model -> model.path("ready").asBoolean(false)))
+        parts.add(status.readModels().stream()
+                .sorted(Comparator.comparing(ModelStatus::ready))
                 .map(model -> isBrief ? size.wrap(brief(model)) : model(model, sumsUp, size))
                 .collect(Collectors.joining(isBrief ? "\n" : "\n\n")));
         if (status.models().isEmpty() && status.pages().page() != null) {
@@ -76,7 +75,7 @@ final class StatusText {
         parts.add(
                 sumsUp
                         ? MembersText.summary(status, size)
-                        : MembersText.table(status.roster(), status.models(), status.copies(), size));
+                        : MembersText.table(status.roster(), status.readModels(), status.copies(), size));
         parts.add(CopiesText.table(status, sumsUp, size));
         parts.add(
                 details
@@ -137,13 +136,12 @@ final class StatusText {
     }
 
     /** Which machines answer, and which could take their place. */
-    static String brief(JsonNode model) {
+    static String brief(ModelStatus model) {
         var byDuty = new LinkedHashMap<String, List<String>>();
-        for (JsonNode node : model.path("nodes")) {
-            String spared = node.path("in_use").asBoolean(false)
-                    ? "in use:"
-                    : node.path("on_battery").asBoolean(false) ? "on battery:" : null;
-            if (DUTIES.getOrDefault(node.path("state").asString(""), spared) instanceof String duty) {
+        for (ModelStatus.Node node : model.nodes()) {
+            String spared =
+                    node.resources().inUse() ? "in use:" : node.resources().onBattery() ? "on battery:" : null;
+            if (DUTIES.getOrDefault(node.state(), spared) instanceof String duty) {
                 byDuty.computeIfAbsent(duty, _ -> new ArrayList<>())
                         .add(name(node)
                                 + (spared == null || spared.equals(duty) ? "" : " (" + spared.replace(":", ")"))
@@ -157,55 +155,54 @@ final class StatusText {
                                 .sorted()
                                 .toList()))
                 .collect(Collectors.joining("; "));
-        return head(model)
-                + (duties.isEmpty() ? "" : "\n  " + ErrorLine.printable(duties))
-                + excluded(model)
-                + liars(model);
+        return head(model) + (duties.isEmpty() ? "" : "\n  " + ErrorLine.printable(duties)) + audits(model);
     }
 
-    private static String head(JsonNode model) {
-        int requests = model.path("generations").asInt();
-        String head = ErrorLine.printable(model.path(model.has("name") ? "name" : "model")
-                        .asString("") + ": "
-                + (model.path("ready").asBoolean()
+    private static String head(ModelStatus model) {
+        int requests = model.generations();
+        String head = ErrorLine.printable(Objects.toString(model.name(), model.model()) + ": "
+                + (model.ready()
                         ? "ready" + (requests == 0 ? "" : ", " + requests + (requests == 1 ? " request" : " requests"))
-                        : model.path("reason").asString("") + remedy(model)));
-        for (JsonNode prompt : model.path("prompts").valueStream().limit(1).toList()) {
-            head += "\n  "
-                    + ErrorLine.printable(prompt.path("text").asString("")).replace("; ", "\n  ");
-        }
-        return head;
+                        : whyNotReady(model)));
+        return model.prompts().isEmpty()
+                ? head
+                : head + "\n  "
+                        + ErrorLine.printable(model.prompts().getFirst().text()).replace("; ", "\n  ");
     }
 
-    private static String model(JsonNode model, boolean sumsUp, TerminalSize screen) {
+    private static String model(ModelStatus model, boolean sumsUp, TerminalSize screen) {
         String head = head(model);
-        if (model.has("coordinator")) {
-            head += "\n" + ErrorLine.printable("  coordinated by " + name(model.path("coordinator")));
+        if (model.coordinator() instanceof ModelStatus.Coordinator leader) {
+            head += "\n" + ErrorLine.printable("  coordinated by " + name(leader.name(), leader.id()));
         }
-        List<List<String>> rows = model.path("nodes")
-                .valueStream()
-                .filter(node -> node.path("role").asString().equals(Role.NODE.text()))
-                .sorted(Comparator.<JsonNode>comparingInt(
-                                node -> node.path("stages").path(0).path(0).asInt(Integer.MAX_VALUE))
-                        .thenComparing(StatusText::name))
-                .map(node -> {
-                    boolean serves = !node.path("stages").isEmpty();
-                    JsonNode layers = node.path(serves ? "stages" : "layers");
-                    String state = node.path("state").asString();
-                    return List.of(
-                            "  " + name(node),
-                            state.equals("standby")
-                                    ? "spare"
-                                    : state.equals("helping") && !layers.isEmpty() ? "helping, spare" : state,
-                            layers.isEmpty() ? "" : "layers " + layers(layers),
-                            memory(node),
-                            (speed(node) + device(node)).strip());
-                })
+        List<List<String>> rows = model.nodes().stream()
+                .filter(node -> node.role().equals(Role.NODE.text()))
+                .sorted(Comparator.comparingInt(StatusText::firstLayer).thenComparing(node -> name(node)))
+                .map(StatusText::row)
                 .toList();
         return (rows.isEmpty() ? head : head + "\n" + (sumsUp ? summary(rows, screen) : Columns.of(screen, rows)))
                 + groups(model, sumsUp, screen)
-                + excluded(model)
-                + liars(model);
+                + audits(model);
+    }
+
+    static int firstLayer(ModelStatus.Node node) {
+        return node.stages().isEmpty()
+                ? Integer.MAX_VALUE
+                : node.stages().getFirst().getFirst();
+    }
+
+    private static List<String> row(ModelStatus.Node node) {
+        List<List<Integer>> layers = node.stages().isEmpty() ? node.layers() : node.stages();
+        String state = node.state();
+        ModelStatus.Resources has = node.resources();
+        return List.of(
+                "  " + name(node),
+                state.equals("standby")
+                        ? "spare"
+                        : state.equals("helping") && !layers.isEmpty() ? "helping, spare" : state,
+                layers.isEmpty() ? "" : "layers " + layers(layers),
+                has.memoryBytes() instanceof Long offered ? MemberConsole.amounts(has.usedBytes(), offered) : "",
+                (speed(has) + device(node)).strip());
     }
 
     /** The serving nodes keep their rows, and the others get one line for each state. */
@@ -224,119 +221,89 @@ final class StatusText {
         return lines.toString();
     }
 
-    /** To follow a model's reason. */
-    static String remedy(JsonNode model) {
-        String remedy = model.path("remedy").asString("");
-        return remedy.isEmpty() ? "" : " " + remedy;
+    static String whyNotReady(ModelStatus model) {
+        return Objects.toString(model.reason(), "") + (model.remedy().isEmpty() ? "" : " " + model.remedy());
     }
 
-    /** An older coordinator tells neither this nor the speed. */
-    private static String memory(JsonNode node) {
-        return node.has("memory_bytes")
-                ? MemberConsole.amounts(
-                        node.path("used_bytes").asLong(),
-                        node.path("memory_bytes").asLong())
-                : "";
-    }
-
-    private static String speed(JsonNode node) {
-        double rate = node.path("tokens_per_second_alone").asDouble(0);
-        if (node.path("in_use").asBoolean(false)) {
-            return "in use";
-        }
-        return node.path("on_battery").asBoolean(false)
-                ? "on battery"
-                : rate == 0 ? "" : PlanText.rate(rate) + " tokens/s";
+    private static String speed(ModelStatus.Resources has) {
+        double rate = has.tokensPerSecondAlone();
+        return has.inUse()
+                ? "in use"
+                : has.onBattery() ? "on battery" : rate == 0 ? "" : PlanText.rate(rate) + " tokens/s";
     }
 
     /** A device's name has a colon, and those of a CPU's kernels have none. */
-    private static String device(JsonNode node) {
-        String kernels = node.path("kernels").asString("");
-        return kernels.contains(":") ? " on " + kernels : "";
+    private static String device(ModelStatus.Node node) {
+        return node.kernels().contains(":") ? " on " + node.kernels() : "";
     }
 
-    private static String groups(JsonNode model, boolean sumsUp, TerminalSize screen) {
+    private static String groups(ModelStatus model, boolean sumsUp, TerminalSize screen) {
         var text = new StringBuilder();
-        for (JsonNode group : model.path("groups")) {
+        for (ModelStatus.Group group : model.groups()) {
             var head = new StringJoiner(", ");
-            head.add("  layers " + layers(JsonNodeFactory.instance.arrayNode().add(group.path("layers")))
-                    + " are computed together");
-            if (group.path("gain").asDouble() > 0) {
-                head.add(String.format(
-                        Locale.ROOT,
-                        "%.2f × as fast as alone",
-                        group.path("gain").asDouble()));
+            head.add("  layers " + layers(List.of(group.layers())) + " are computed together");
+            if (group.gain() > 0) {
+                head.add(String.format(Locale.ROOT, "%.2f × as fast as alone", group.gain()));
             }
-            if (group.path("exchange_ms").asDouble() > 0) {
+            if (group.exchangeMs() > 0) {
                 head.add(String.format(
-                        Locale.ROOT,
-                        "%d exchanges of %.3f ms a token",
-                        group.path("exchanges").asInt(),
-                        group.path("exchange_ms").asDouble()));
+                        Locale.ROOT, "%d exchanges of %.3f ms a token", group.exchanges(), group.exchangeMs()));
             }
-            List<List<String>> rows = group.path("members")
-                    .valueStream()
-                    .filter(member ->
-                            !sumsUp || !member.path("trouble").asString("").isEmpty())
+            List<List<String>> rows = group.members().stream()
+                    .filter(member -> !sumsUp || !member.trouble().isEmpty())
                     .map(member -> List.of(
-                            "    " + nameIn(model, member.path("node")),
-                            member.path("state").asString(),
-                            String.format(
-                                    Locale.ROOT,
-                                    "%3.0f %%",
-                                    100 * member.path("share").asDouble()),
-                            member.path("trouble").asString()))
+                            "    " + nameIn(model, member.node()),
+                            member.state(),
+                            String.format(Locale.ROOT, "%3.0f %%", 100 * member.share()),
+                            member.trouble()))
                     .toList();
             text.append("\n").append(head).append(rows.isEmpty() ? "" : "\n" + Columns.of(screen, rows));
         }
         return text.toString();
     }
 
-    private static String excluded(JsonNode model) {
-        JsonNode nodes = model.path("audits").path("excluded");
-        return nodes.isEmpty()
-                ? ""
-                : "\n"
-                        + ErrorLine.printable("  kept out of groups after a false result: "
-                                + nodes.valueStream()
-                                        .map(id -> nameIn(model, id))
-                                        .collect(Collectors.joining(", ")));
+    private static String audits(ModelStatus model) {
+        var lines = new ArrayList<String>();
+        if (model.audits() instanceof ModelStatus.Audits audits) {
+            if (!audits.excluded().isEmpty()) {
+                lines.add("  kept out of groups after a false result: "
+                        + audits.excluded().stream()
+                                .map(id -> nameIn(model, id))
+                                .collect(Collectors.joining(", ")));
+            }
+            for (ModelStatus.Liar liar : audits.liars()) {
+                lines.add("  " + nameIn(model, liar.id()) + " is barred since " + liar.time() + ": it " + liar.charge()
+                        + ".");
+                lines.add("    evidence, at coordinator " + Bounds.abridge(liar.judge(), 17) + ": " + liar.evidence());
+            }
+        }
+        return lines.stream().map(line -> "\n" + ErrorLine.printable(line)).collect(Collectors.joining());
     }
 
     /** A node that has left is no longer listed, and goes by its id. */
-    private static String nameIn(JsonNode model, JsonNode id) {
-        return name(model.path("nodes")
-                .valueStream()
-                .filter(each -> each.path("id").equals(id))
-                .findFirst()
-                .orElse(JsonNodeFactory.instance.objectNode().set("id", id)));
+    private static String nameIn(ModelStatus model, String id) {
+        return name(
+                model.nodes().stream()
+                        .filter(each -> each.id().equals(id))
+                        .findFirst()
+                        .map(ModelStatus.Node::name)
+                        .orElse(""),
+                id);
     }
 
-    private static String liars(JsonNode model) {
-        var text = new StringBuilder();
-        for (JsonNode liar : model.path("audits").path("liars")) {
-            text.append("\n")
-                    .append(ErrorLine.printable("  " + nameIn(model, liar.path("id")) + " is barred since "
-                            + liar.path("time").asString("") + ": it "
-                            + liar.path("charge").asString("") + "."))
-                    .append("\n")
-                    .append(ErrorLine.printable("    evidence, at coordinator "
-                            + Bounds.abridge(liar.path("judge").asString(""), 17) + ": "
-                            + liar.path("evidence").asString("")));
-        }
-        return text.toString();
+    static String name(ModelStatus.Node node) {
+        return name(node.name(), node.id());
     }
 
     /** A node that joined with a profile has no name. */
-    static String name(JsonNode machine) {
-        String name = machine.path("name").asString("");
-        return name.isEmpty() ? machine.path("id").asString().substring(0, 8) : name;
+    private static String name(String name, String id) {
+        return name.isEmpty() ? id.substring(0, 8) : name;
     }
 
     /** Neighbouring ranges are told as one. */
-    static String layers(JsonNode ranges) {
+    static String layers(List<List<Integer>> ranges) {
         var all = new BitSet();
-        ranges.forEach(range -> all.set(range.path(0).asInt(), range.path(1).asInt() + 1));
+        ranges.forEach(range -> all.set(range.getFirst(), range.getLast() + 1));
         var text = new StringJoiner(", ");
         for (int first = all.nextSetBit(0); first >= 0; first = all.nextSetBit(all.nextClearBit(first))) {
             int last = all.nextClearBit(first) - 1;

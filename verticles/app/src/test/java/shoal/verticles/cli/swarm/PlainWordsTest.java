@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -20,7 +22,8 @@ final class PlainWordsTest {
                   {"name": "cellar", "state": "idle"}]}""";
         assertEquals(
                 "smol: ready, 1 request\n  runs on desk (vulkan:0), laptop (on battery); in reserve: attic; in use: games",
-                StatusText.brief(JsonMapper.shared().readTree(model)));
+                StatusText.brief(
+                        OrderCodec.read(ModelStatus.class, JsonMapper.shared().readTree(model))));
     }
 
     @Test
