@@ -79,7 +79,7 @@ final class HolderRig implements AutoCloseable {
     private final Path folder;
     private final LocalSwarm swarm;
     private final StageRegistry host = new StageRegistry(
-            new ProfileReader().set("compute.device=cpu").read().compute());
+            new ProfileReader().set("compute.device=cpu").read().compute(), null);
     private final Stage stage;
     private @Nullable Process process;
     private @Nullable Metainfo metainfo;

@@ -41,7 +41,7 @@ final class Kills {
      */
     void measure(boolean ready) throws IOException, InterruptedException {
         String kind = ready ? "a spare takes over" : "weights come from peers";
-        var shape = new ServingRoles.Shape(STAGES, 1 + settings.spares(), ready);
+        var shape = new ServingRoles.Shape(STAGES, 1 + settings.spares(), ready, true, true);
         progress.accept("killing: starting " + shape.count() + " nodes; " + kind + " …");
         var random = new Random(settings.seed());
         var gaps = new ArrayList<Double>();

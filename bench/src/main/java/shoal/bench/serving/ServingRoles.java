@@ -45,13 +45,10 @@ final class ServingRoles implements AutoCloseable {
      * @param pinned whether each node keeps to one shard
      */
     record Shape(int stages, int nodes, boolean ready, boolean split, boolean pinned) {
-        Shape(int stages, int nodes, boolean ready) {
-            this(stages, nodes, ready, true, true);
-        }
 
         /** A node for each stage, and no spare. */
         static Shape of(int stages) {
-            return new Shape(stages, 1, true);
+            return new Shape(stages, 1, true, true, true);
         }
 
         int count() {

@@ -57,10 +57,6 @@ public final class Metainfo {
         }
     }
 
-    private Metainfo(String name, Pieces pieces, Hash256 piecesRoot, byte[] pieceLayer, byte[] infoBytes) {
-        this(name, pieces, piecesRoot, pieceLayer, infoBytes, null);
-    }
-
     private Metainfo(
             String name,
             Pieces pieces,
@@ -99,7 +95,7 @@ public final class Metainfo {
                 bytes,
                 "piece length",
                 new Bencode.Int(tree.pieces().pieceLength())));
-        return new Metainfo(name, tree.pieces(), tree.piecesRoot(), tree.pieceLayer(), info.encode());
+        return new Metainfo(name, tree.pieces(), tree.piecesRoot(), tree.pieceLayer(), info.encode(), null);
     }
 
     /**
@@ -229,7 +225,8 @@ public final class Metainfo {
         }
         checkName(name);
         byte[] layer = Objects.requireNonNullElse(torrent.pieceLayers().get(root), new byte[0]);
-        return new Metainfo(name, new Pieces(file.length(), torrent.pieceLength()), root, layer, torrent.infoBytes());
+        return new Metainfo(
+                name, new Pieces(file.length(), torrent.pieceLength()), root, layer, torrent.infoBytes(), null);
     }
 
     /**

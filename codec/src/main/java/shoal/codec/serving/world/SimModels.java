@@ -61,7 +61,8 @@ final class SimModels {
         random = cluster.simulation.random("models", 0);
         isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal() && !cluster.scenario.isOffice();
         List<SimDimensions.Hardware> memories = cluster.hosts.stream()
-                .map(host -> new SimDimensions.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
+                .map(host ->
+                        new SimDimensions.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
                 .toList();
         int nodes =
                 (int) memories.stream().filter(each -> each.memoryBytes() > 0).count();

@@ -32,8 +32,8 @@ class LayoutSimTest {
     private static List<SimDimensions.Hardware> unequal(int count, int needs) {
         var random = new SplittableRandom(100 + count);
         long memory = needs == 1 ? FITS_ONE : NEEDS_THREE;
-        return Stream.generate(() ->
-                        new SimDimensions.Hardware(memory, CABLE, 1e9, random.nextDouble(20e9, 60e9), random.nextDouble(6, 14)))
+        return Stream.generate(() -> new SimDimensions.Hardware(
+                        memory, CABLE, 1e9, random.nextDouble(20e9, 60e9), random.nextDouble(6, 14)))
                 .limit(count)
                 .toList();
     }

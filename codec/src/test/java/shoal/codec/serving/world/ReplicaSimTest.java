@@ -76,7 +76,8 @@ class ReplicaSimTest {
     @Test
     void replicasWithoutRoomDoNotKeepASlowerOneFromOpening() {
         var small = new SimDimensions.Hardware(8_160_000_000L + 2048 * 48 * 1024, CABLE, 1e9, 45e9);
-        var clients = new SimClients(List.of(DESK, small, small, new SimDimensions.Hardware(FITS_ONE, CABLE, 1e9, 40e9)), 2048);
+        var clients = new SimClients(
+                List.of(DESK, small, small, new SimDimensions.Hardware(FITS_ONE, CABLE, 1e9, 40e9)), 2048);
         seconds(clients, 0, "3000+2 3000+2");
         assertEquals(4, clients.leader().engine().pipelines(), clients::story);
     }

@@ -118,7 +118,7 @@ final class HostExperts {
         this.operations = operations;
         this.pool = pool;
         this.lookahead = lookahead;
-        products = new MatrixProducts(operations, pool);
+        products = new MatrixProducts(operations, pool, Offload.NONE);
         together = new ExpertArithmetic(operations, pool, offload);
         fused = new FusedExperts(operations, pool);
     }

@@ -19,10 +19,6 @@ final class MatrixProducts {
     private final Offload offload;
     private final Map<Integer, List<HostBuffer>> headsByWidth = new HashMap<>();
 
-    MatrixProducts(HostOperations operations, ComputePool pool) {
-        this(operations, pool, Offload.NONE);
-    }
-
     MatrixProducts(HostOperations operations, ComputePool pool, Offload offload) {
         this.offload = offload;
         this.operations = operations;

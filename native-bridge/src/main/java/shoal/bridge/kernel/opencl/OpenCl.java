@@ -38,7 +38,6 @@ final class OpenCl {
     static final int DEVICE_COMPILER_AVAILABLE = 0x1028;
     static final int DEVICE_NAME = 0x102B;
     static final int DRIVER_VERSION = 0x102D;
-    static final int DEVICE_VERSION = 0x102F;
 
     /** Error codes that are fatal for the device: not available, a failed event, an invalid context or queue (cl.h). */
     private static final Set<Integer> LOST = Set.of(-2, -14, -34, -36);

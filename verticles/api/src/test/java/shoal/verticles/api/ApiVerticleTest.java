@@ -91,8 +91,8 @@ final class ApiVerticleTest {
                 bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started.complete(BusAddresses.generation(start.id()));
-            return Future.succeededFuture(
-                    new JobMessage.GenerationAccepted("m", new JobMessage.Tokenized(List.of(1), _ -> new byte[0])));
+            return Future.succeededFuture(new JobMessage.GenerationAccepted(
+                    "m", new JobMessage.Tokenized(List.of(1), _ -> new byte[0]), List.of()));
         });
         api = new ApiVerticle(Environment.ofProcess(), endpoint, bus, profile, null, Duration.ofMillis(5));
         await(vertx.deployVerticle(api));

@@ -126,7 +126,7 @@ final class ScriptedCoordinator implements AutoCloseable {
     private Future<JobMessage.Admission> generate(JobMessage.StartGeneration start) {
         asked.add(start);
         compute(start, () -> write(start));
-        return Future.succeededFuture(new JobMessage.GenerationAccepted("m", PROMPT));
+        return Future.succeededFuture(new JobMessage.GenerationAccepted("m", PROMPT, List.of()));
     }
 
     /** From now on, jobs are put into the returned queue, and an answer has one token. */

@@ -199,7 +199,7 @@ final class RecentFamiliesIT {
                 .set("bootstrap=" + bootstrap)
                 .set("coordinator.nodes=" + nodes.size())
                 .set("coordinator.model=" + model);
-        return new Machine(Environment.ofProcess(), profile.read(), new RoleMembership(Role.COORDINATOR), "test");
+        return new Machine(Environment.ofProcess(), profile.read(), new RoleMembership(Role.COORDINATOR, null), "test");
     }
 
     @ParameterizedTest

@@ -132,7 +132,7 @@ class HoldersTest {
                 .ask(
                         BusAddresses.FETCH,
                         new TransferMessage.FetchFile(
-                                fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part))
+                                fileOf("rendezvous").piecesRoot(), "stories.gguf", List.of(), part, 0, null))
                 .await();
         try (ModelFile model = ModelFile.open(MIXTURE);
                 FileChannel file = FileChannel.open(fileOf("liar").path(), StandardOpenOption.WRITE)) {

@@ -137,7 +137,7 @@ class LastNodeTest {
             reader.set("bootstrap=" + address(Role.RENDEZVOUS));
         }
         Stream.of(keys).forEach(reader::set);
-        var process = new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role), "test");
+        var process = new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role, null), "test");
         running.add(process);
         process.start();
         return process;

@@ -103,7 +103,7 @@ class SavedContactsTest {
                 .set("compute.device=cpu")
                 .set("compute.threads=1");
         Stream.of(keys).forEach(reader::set);
-        return new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role), "test");
+        return new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role, null), "test");
     }
 
     private Started start(Role role, String store, String... keys) throws Exception {

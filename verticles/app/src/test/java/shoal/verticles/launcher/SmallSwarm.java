@@ -142,7 +142,8 @@ final class SmallSwarm implements AutoCloseable {
         var probes = new Machine.Probes(
                 peers -> recording(replacingSent(peers), frames),
                 aroundKernels.getOrDefault(name, UnaryOperator.identity()));
-        var machine = new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role), "test", probes);
+        var machine =
+                new Machine(Environment.ofProcess(), reader.read(), new RoleMembership(role, null), "test", probes);
         machines.put(name, machine);
         machine.failure().thenRunAsync(machine::close, threads);
         machine.start();

@@ -69,7 +69,8 @@ final class PdfDrawing extends PdfShapes {
                 / getPage().getCropBox().getWidth()
                 / getPage().getCropBox().getHeight();
         if (pictures > PICTURE_AREA && !isRecognised) {
-            unread.add(pictures > SCAN_AREA && glyphs.size() < STAMP_GLYPHS ? UnreadContent.SCAN : UnreadContent.PICTURE);
+            unread.add(
+                    pictures > SCAN_AREA && glyphs.size() < STAMP_GLYPHS ? UnreadContent.SCAN : UnreadContent.PICTURE);
         }
         if (glyphs.stream().anyMatch(glyph -> glyph.text().equals(Symbols.UNKNOWN))) {
             unread.add(UnreadContent.CHARACTERS);

@@ -75,7 +75,8 @@ final class Symbols {
             String meant = !isPrivate && (!hasPictures || code <= ' ' || sign == 0xA0)
                     ? typed
                     : code < 0 ? UNKNOWN : inFont(family, code);
-            shown.append(meant.equals(UNKNOWN) && sign != 0xFFFD ? omissions.add(UnreadContent.CHARACTERS, font) : meant);
+            shown.append(
+                    meant.equals(UNKNOWN) && sign != 0xFFFD ? omissions.add(UnreadContent.CHARACTERS, font) : meant);
         });
         return shown.toString();
     }

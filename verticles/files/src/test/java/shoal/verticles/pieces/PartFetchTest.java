@@ -84,7 +84,8 @@ class PartFetchTest {
     private TransferMessage.FileFetched fetch(Peer to, TransferMessage.Part part, Peer... from) {
         var hints = Arrays.stream(from).map(Peer::contact).toList();
         return await(to.bus.ask(
-                BusAddresses.FETCH, new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, part)));
+                BusAddresses.FETCH,
+                new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, part, 0, null)));
     }
 
     @Test
@@ -211,10 +212,10 @@ class PartFetchTest {
         var hints = List.of(seeder.contact());
         var one = node.bus.ask(
                 BusAddresses.FETCH,
-                new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4)));
+                new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", hints, layers(1, 4), 0, null));
         var other = node.bus.ask(
                 BusAddresses.FETCH,
-                new TransferMessage.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6)));
+                new TransferMessage.FetchFile(model.infoHash().hash(), "stories.gguf", hints, layers(3, 6), 0, null));
         long travelled = network(await(one)) + network(await(other));
         assertEquals(bytesOf(node.store.find(model.piecesRoot()).orElseThrow().verified()), travelled);
     }
@@ -232,7 +233,7 @@ class PartFetchTest {
         var tree = new MerkleTree(Pieces.of(200_000));
         tree.add(java.nio.ByteBuffer.allocate(200_000), BlockHasher.plain());
         var wanted = new TransferMessage.FetchFile(
-                tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1));
+                tree.finish().piecesRoot(), "noise.gguf", List.of(other.contact()), layers(0, 1), 0, null);
         var noModel = assertThrows(CompletionException.class, () -> await(node.bus.ask(BusAddresses.FETCH, wanted)));
         assertTrue(
                 String.valueOf(noModel.getCause().getMessage()).startsWith("noise.gguf: this is not a GGUF file"),

@@ -101,7 +101,8 @@ class RottenFileTest {
     private TransferMessage.FileFetched fetch(Peer to, TransferMessage.Part part) {
         return await(to.bus.ask(
                 BusAddresses.FETCH,
-                new TransferMessage.FetchFile(model.piecesRoot(), "stories.gguf", List.of(seeder.contact()), part)));
+                new TransferMessage.FetchFile(
+                        model.piecesRoot(), "stories.gguf", List.of(seeder.contact()), part, 0, null)));
     }
 
     private void scrub(Peer peer, AtomicBoolean idle, Semaphore looks, Duration interval) {

@@ -79,7 +79,7 @@ class UrgencyTest {
     private Future<TransferMessage.FileFetched> fetch(Peer to, TransferMessage.Part part, Urgency urgency, Peer from) {
         return to.bus.ask(
                 BusAddresses.FETCH,
-                new TransferMessage.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part)
+                new TransferMessage.FetchFile(model.piecesRoot(), model.name(), List.of(from.contact()), part, 0, null)
                         .as(urgency));
     }
 

@@ -30,17 +30,13 @@ public record GpuState(Kind kind, String name, @Nullable OutdatedGgml outdated) 
         LACKS_GGML
     }
 
-    private static final GpuState WITHOUT = new GpuState(Kind.NONE, "");
-
-    private GpuState(Kind kind, String name) {
-        this(kind, name, null);
-    }
+    private static final GpuState WITHOUT = new GpuState(Kind.NONE, "", null);
 
     /** The state before any trial, if it is {@link Kind#LACKS_GGML}. */
     public static Optional<GpuState> lackingGgml(Map<String, String> variables, Profile.Compute compute) {
         return wanted(variables, compute)
                 .filter(_ -> lacksGgml(variables))
-                .map(name -> new GpuState(Kind.LACKS_GGML, name));
+                .map(name -> new GpuState(Kind.LACKS_GGML, name, null));
     }
 
     /** @param kernels the name of those that were opened for these settings. Their trials are remembered, so none runs here */
@@ -54,16 +50,16 @@ public record GpuState(Kind kind, String name, @Nullable OutdatedGgml outdated) 
             return WITHOUT;
         }
         if (lacksGgml(variables)) {
-            return new GpuState(Kind.LACKS_GGML, hardware);
+            return new GpuState(Kind.LACKS_GGML, hardware, null);
         }
         var ggml = new GgmlProvider();
         return ggml.devices().stream()
                 .map(DeviceInfo::id)
                 .filter(id -> named(compute).isEmpty()
                         && ggml.verdict(id, compute.threadCount()).fault().isEmpty())
-                .map(id -> new GpuState(Kind.SLOWER, id))
+                .map(id -> new GpuState(Kind.SLOWER, id, null))
                 .findFirst()
-                .orElse(new GpuState(Kind.UNUSABLE, hardware));
+                .orElse(new GpuState(Kind.UNUSABLE, hardware, null));
     }
 
     private static Optional<String> named(Profile.Compute compute) {

@@ -15,6 +15,7 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.model.Stage;
 import shoal.codec.command.Abilities;
 import shoal.codec.command.Command;
+import shoal.codec.wire.Overlays;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -115,7 +116,11 @@ final class ComputePart {
                         file.metainfo().infoHash().hash(),
                         StageRegistry.layersOf(file.path()),
                         pinned,
-                        null));
+                        null,
+                        null,
+                        Overlays.NONE,
+                        List.of(),
+                        false));
                 files.hold(file.piecesRoot(), "layers " + StageRegistry.layersOf(file.path()));
                 LOG.info("[SHARD] ✓✓✓ SHARD {} LOADED BEFORE JOINING NETWORK ✓✓✓", pinned);
                 LOG.info("[SHARD]   Path: {}", file.path());

@@ -70,7 +70,7 @@ public final class LocalSwarm implements AutoCloseable {
         Profile profile = reader.storeDirectory(store).read();
         var probes = new Machine.Probes(
                 UnaryOperator.identity(), aroundKernels.getOrDefault(name, UnaryOperator.identity()));
-        var machine = new Machine(environment, profile, new RoleMembership(role), software, probes);
+        var machine = new Machine(environment, profile, new RoleMembership(role, null), software, probes);
         running.add(machine);
         machine.failure().thenAccept(why -> failed.completeExceptionally(new IOException(why)));
         try {

@@ -25,10 +25,6 @@ public final class RoleMembership implements Membership {
     private final Role role;
     private final @Nullable Events events;
 
-    public RoleMembership(Role role) {
-        this(role, null);
-    }
-
     /** @param events gets what happens, one JSON object a line; null to tell nothing */
     public RoleMembership(Role role, @Nullable PrintStream events) {
         this.role = role;

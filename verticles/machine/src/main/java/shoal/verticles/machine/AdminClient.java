@@ -5,11 +5,9 @@ import io.vertx.core.VertxOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.List;
 import java.util.Optional;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
@@ -37,16 +35,7 @@ public final class AdminClient implements AutoCloseable {
         endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 LocalSwarmRecords.machineKey(store),
-                new QuicEndpoint.Settings(
-                        null,
-                        List.of(),
-                        Role.CLIENT,
-                        "",
-                        null,
-                        software,
-                        QuicEndpoint.PROTOCOL,
-                        null,
-                        environment.localSecret())));
+                QuicEndpoint.Settings.ofClient(environment.localSecret(), null, software, null)));
     }
 
     /** @throws IOException if nothing runs there */

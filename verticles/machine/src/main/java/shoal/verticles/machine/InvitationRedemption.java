@@ -13,7 +13,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Member;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
@@ -55,16 +54,7 @@ public final class InvitationRedemption {
         QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 key,
-                new QuicEndpoint.Settings(
-                        null,
-                        List.of(),
-                        Role.CLIENT,
-                        "",
-                        null,
-                        settings.software(),
-                        QuicEndpoint.PROTOCOL,
-                        null,
-                        environment.localSecret()),
+                QuicEndpoint.Settings.ofClient(environment.localSecret(), null, settings.software(), null),
                 environment.sockets()));
         PeerConnection owner;
         LocalSwarmRecords book;

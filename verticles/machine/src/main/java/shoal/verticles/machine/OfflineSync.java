@@ -15,7 +15,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
-import shoal.codec.wire.Role;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
@@ -52,16 +51,7 @@ public final class OfflineSync {
         QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 key,
-                new QuicEndpoint.Settings(
-                        null,
-                        List.of(),
-                        Role.CLIENT,
-                        "",
-                        null,
-                        "shoal",
-                        QuicEndpoint.PROTOCOL,
-                        book.admissionOfCommand(),
-                        environment.localSecret()),
+                QuicEndpoint.Settings.ofClient(environment.localSecret(), null, "shoal", book.admissionOfCommand()),
                 environment.sockets()));
         try {
             InvitationRedemption.awaitRelays(endpoint, book.roster().charter().relays());

@@ -263,9 +263,6 @@ public sealed interface JobMessage {
 
     /** The generation runs. */
     record GenerationAccepted(String model, Tokenized prompt, List<Warning> warnings) implements Admission {
-        public GenerationAccepted(String model, Tokenized prompt) {
-            this(model, prompt, List.of());
-        }
 
         public int promptTokens() {
             return prompt.ids().size();
@@ -286,9 +283,6 @@ public sealed interface JobMessage {
             boolean parseSpecial,
             String user,
             @Nullable Variant variant) implements JobMessage {
-        public Tokenize(Prompt prompt, boolean addSpecial, boolean parseSpecial) {
-            this(prompt, addSpecial, parseSpecial, "", null);
-        }
 
         public Tokenize by(String other, @Nullable Variant model) {
             return new Tokenize(prompt, addSpecial, parseSpecial, other, model);

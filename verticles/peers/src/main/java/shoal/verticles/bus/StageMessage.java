@@ -40,18 +40,6 @@ public interface StageMessage {
             }
         }
 
-        /** Without overlays. */
-        public OpenStage(
-                Path file,
-                Hash256 piecesRoot,
-                Hash256 infoHash,
-                LayerRange layers,
-                @Nullable Integer shardId,
-                @Nullable List<ByteRange> here,
-                @Nullable PendingBytes coming) {
-            this(file, piecesRoot, infoHash, layers, shardId, here, coming, Overlays.NONE, List.of(), false);
-        }
-
         /** @param files where these overlays lie */
         public OpenStage with(Overlays others, List<Path> files) {
             return new OpenStage(file, piecesRoot, infoHash, layers, shardId, here, coming, others, files, int8Cache);
@@ -76,17 +64,6 @@ public interface StageMessage {
         public List<Hash256> roots() {
             return Stream.concat(Stream.of(piecesRoot), overlays.all().stream().map(Frame.FileEntry::piecesRoot))
                     .toList();
-        }
-
-        /** Of a file that lies there. */
-        public OpenStage(
-                Path file,
-                Hash256 piecesRoot,
-                Hash256 infoHash,
-                LayerRange layers,
-                @Nullable Integer shardId,
-                @Nullable List<ByteRange> here) {
-            this(file, piecesRoot, infoHash, layers, shardId, here, null);
         }
     }
 

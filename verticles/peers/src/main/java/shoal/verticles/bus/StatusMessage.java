@@ -224,12 +224,7 @@ public interface StatusMessage {
             long busyMicros,
             long tokens,
             long batches,
-            @Nullable ExpertCounts experts) {
-        /** Of a stage that pages no experts. */
-        public StageWork(NodeId node, LayerRange layers, long busyMicros, long tokens, long batches) {
-            this(node, layers, busyMicros, tokens, batches, null);
-        }
-    }
+            @Nullable ExpertCounts experts) {}
 
     /** How would layers be placed now, and what is each node worth? @param sequences as the profile's, null for that */
     record AskPlan(@Nullable Integer sequences) {}

@@ -84,13 +84,9 @@ public interface TransferMessage {
             this(hash, name, hints, part, size, folder, List.of());
         }
 
-        public FetchFile(Hash256 hash, String name, List<Contact> hints, Part part) {
-            this(hash, name, hints, part, 0, null);
-        }
-
         /** All of it. */
         public FetchFile(Hash256 hash, String name, List<Contact> hints) {
-            this(hash, name, hints, new Part.Whole());
+            this(hash, name, hints, new Part.Whole(), 0, null);
         }
 
         /** A file without a given name takes the one that it has at its source. */
@@ -218,11 +214,7 @@ public interface TransferMessage {
      *
      * @param folder where the user wants the files, which may lie there already; a projector and a safetensors checkpoint are taken too then. Null if the model stays in the store.
      */
-    record OpenTorrent(TorrentLink link, @Nullable Path folder) {
-        public OpenTorrent(TorrentLink link) {
-            this(link, null);
-        }
-    }
+    record OpenTorrent(TorrentLink link, @Nullable Path folder) {}
 
     /** A computation waits for these pieces: they are to be fetched before others, in their order. */
     record FetchFirst(Hash256 piecesRoot, int firstPiece, int pieceCount) {}

@@ -8,7 +8,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -29,16 +28,7 @@ public final class GenerateClient implements AutoCloseable {
         endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
-                new QuicEndpoint.Settings(
-                        null,
-                        List.of(),
-                        Role.CLIENT,
-                        "",
-                        secret,
-                        software,
-                        QuicEndpoint.PROTOCOL,
-                        null,
-                        environment.localSecret())));
+                QuicEndpoint.Settings.ofClient(environment.localSecret(), secret, software, null)));
     }
 
     /**

@@ -3,12 +3,10 @@ package shoal.verticles.client;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.time.Duration;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -40,16 +38,7 @@ public final class NodeAdminClient {
             QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                     vertx,
                     identity,
-                    new QuicEndpoint.Settings(
-                            null,
-                            List.of(),
-                            Role.CLIENT,
-                            "",
-                            secret,
-                            software,
-                            QuicEndpoint.PROTOCOL,
-                            null,
-                            environment.localSecret())));
+                    QuicEndpoint.Settings.ofClient(environment.localSecret(), secret, software, null)));
             Frame answer = BlockingWait.await(
                     endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new Frame.Rest(rest), TIMEOUT)));
             BlockingWait.await(endpoint.close());

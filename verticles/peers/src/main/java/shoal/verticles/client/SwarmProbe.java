@@ -70,16 +70,8 @@ public final class SwarmProbe implements AutoCloseable {
         endpoint = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 key,
-                new QuicEndpoint.Settings(
-                        null,
-                        List.of(),
-                        Role.CLIENT,
-                        "",
-                        secret,
-                        software,
-                        QuicEndpoint.PROTOCOL,
-                        membership.apply(key.nodeId()),
-                        environment.localSecret())));
+                QuicEndpoint.Settings.ofClient(
+                        environment.localSecret(), secret, software, membership.apply(key.nodeId()))));
     }
 
     /**

@@ -191,6 +191,15 @@ public final class QuicEndpoint implements PeerNetwork {
                 String protocol) {
             this(bind, advertised, role, cluster, secret, software, protocol, null);
         }
+
+        /** Of a command, which takes no connections and names no cluster. */
+        public static Settings ofClient(
+                LocalSecret local,
+                @Nullable ClusterSecret secret,
+                String software,
+                @Nullable PeerAuthorizer admission) {
+            return new Settings(null, List.of(), Role.CLIENT, "", secret, software, PROTOCOL, admission, local);
+        }
     }
 
     private QuicEndpoint(Vertx vertx, Identity identity, Settings settings, Timeouts timeout, int maxTaken) {

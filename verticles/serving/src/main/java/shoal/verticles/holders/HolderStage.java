@@ -1,6 +1,7 @@
 package shoal.verticles.holders;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.Objects;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.model.ModelFile;
@@ -9,6 +10,7 @@ import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.NodeExperts;
@@ -27,7 +29,11 @@ record HolderStage(ModelFile file, Stage stage, HeldStage held) {
                     stored.metainfo().infoHash().hash(),
                     layers,
                     null,
-                    stored.isWhole() ? null : stored.heldRanges());
+                    stored.isWhole() ? null : stored.heldRanges(),
+                    null,
+                    Overlays.NONE,
+                    List.of(),
+                    false);
             held = Objects.requireNonNull(node.open(
                     wish,
                     file,

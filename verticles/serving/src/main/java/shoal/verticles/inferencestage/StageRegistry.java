@@ -145,11 +145,6 @@ public final class StageRegistry implements AutoCloseable {
         void gone(Stage stage, String why);
     }
 
-    /** One that does not measure how fast it is. */
-    public StageRegistry(Profile.Compute compute) {
-        this(compute, null);
-    }
-
     /** @param notes directory in which it keeps how fast it was measured to be, null not to measure */
     public StageRegistry(Profile.Compute compute, @Nullable Path notes) {
         this(compute, notes, UnaryOperator.identity());

@@ -55,7 +55,7 @@ public final class LinkVerticle extends VerticleBase {
 
     /** @param told the failure that was logged last */
     private void open(TorrentLink link, String told) {
-        bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link))
+        bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, null))
                 .compose(
                         opened -> Future.all(opened.stream().map(this::complete).toList()))
                 .onFailure(failure -> {
@@ -79,7 +79,7 @@ public final class LinkVerticle extends VerticleBase {
                 file.isProvisional() ? new TransferMessage.Part.Whole() : new TransferMessage.Part.Rest();
         return bus.ask(
                         BusAddresses.FETCH,
-                        new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part))
+                        new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, 0, null))
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     wanted.whole().accept(fetched);
                     return fetched;

@@ -37,6 +37,7 @@ import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.BusAddresses;
@@ -93,12 +94,6 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     /** Layers of a file. */
     private record Loaded(Hash256 piecesRoot, LayerRange layers) {}
-
-    /** One that fetches all experts before a stage is ready. */
-    public ShardLoaderVerticle(
-            Environment environment, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelFileStore store) {
-        this(environment, endpoint, bus, profile, store, null);
-    }
 
     public ShardLoaderVerticle(
             Environment environment,
@@ -369,7 +364,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         }
         TorrentLink link = TorrentLink.parseMagnet(text);
         if (profile.torrent().isPublic()) {
-            bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link))
+            bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, null))
                     .onFailure(failure -> LOG.warn("[LOAD_SHARD] {}", failure.getMessage()));
         }
         return link.peers();
@@ -407,7 +402,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             header.layers(),
                             shard.command.shardId(),
                             null,
-                            shard);
+                            shard,
+                            Overlays.NONE,
+                            List.of(),
+                            false);
                     bus.ask(
                                     BusAddresses.OPEN_STAGE,
                                     wish.with(shard.command.overlays(), overlays)
@@ -523,7 +521,11 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             file.metainfo().infoHash().hash(),
                             header.layers(),
                             command.shardId(),
-                            file.isWhole() ? null : file.heldRanges());
+                            file.isWhole() ? null : file.heldRanges(),
+                            null,
+                            Overlays.NONE,
+                            List.of(),
+                            false);
                     return bus.ask(
                             BusAddresses.OPEN_STAGE,
                             wish.with(command.overlays(), overlays).withInt8Cache(withInt8Cache.contains(command)));

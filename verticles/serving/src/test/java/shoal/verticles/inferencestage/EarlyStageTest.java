@@ -39,6 +39,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -122,7 +123,16 @@ class EarlyStageTest {
 
         StageMessage.OpenStage wish() {
             return new StageMessage.OpenStage(
-                    path, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null, this);
+                    path,
+                    Hash256.ZERO,
+                    Hash256.ZERO,
+                    new LayerRange(0, LAYERS - 1),
+                    0,
+                    null,
+                    this,
+                    Overlays.NONE,
+                    List.of(),
+                    false);
         }
     }
 
@@ -168,9 +178,18 @@ class EarlyStageTest {
 
     /** What a stage says that has all layers from the beginning. */
     private List<Integer> undisturbed() throws IOException {
-        var whole =
-                new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, LAYERS - 1), 0, null);
-        try (var host = new StageRegistry(profile.compute())) {
+        var whole = new StageMessage.OpenStage(
+                MODEL,
+                Hash256.ZERO,
+                Hash256.ZERO,
+                new LayerRange(0, LAYERS - 1),
+                0,
+                null,
+                null,
+                Overlays.NONE,
+                List.of(),
+                false);
+        try (var host = new StageRegistry(profile.compute(), null)) {
             host.open(whole);
             try (PipelineStage stage = pipeline(host.find(Hash256.ZERO, new LayerRange(0, LAYERS - 1)))) {
                 stage.join(Epoch.FIRST);
@@ -256,7 +275,7 @@ class EarlyStageTest {
     @Test
     void layersThatHaveComeServeASectionToo() throws Exception {
         var layers = new Layers();
-        try (var host = new StageRegistry(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute(), null)) {
             var opening = open(host, file, layers);
             layers.awaitLayers(2);
             file.comeWhole();
@@ -276,7 +295,7 @@ class EarlyStageTest {
     @Test
     void firstLayersComputeWhileLaterOnesCome() throws Exception {
         var layers = new Layers();
-        try (var host = new StageRegistry(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute(), null)) {
             var opening = open(host, file, layers);
             Stage coming = layers.awaitLayers(2);
             int here = coming.layersHere();
@@ -333,7 +352,7 @@ class EarlyStageTest {
     @Test
     void whoComputesLeavesBeforeTheWeightsGo() throws Exception {
         var layers = new Layers();
-        try (var host = new StageRegistry(profile.compute())) {
+        try (var host = new StageRegistry(profile.compute(), null)) {
             var opening = open(host, file, layers);
             PipelineStage stage = pipeline(layers.awaitLayers(1));
             layers.leave = stage::close;
@@ -385,7 +404,7 @@ class EarlyStageTest {
         var heard = new LinkedBlockingQueue<Frame>();
         coordinator.onStream(StreamKind.STAGE, stream -> stream.onFrame(heard::add));
         CommandBus bus = CommandBus.install(vertx);
-        var host = new StageRegistry(profile.compute());
+        var host = new StageRegistry(profile.compute(), null);
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
         Future<StageMessage.StageOpened> opening = bus.ask(BusAddresses.OPEN_STAGE, file.wish());
         Result.TaskAccepted accepted = await(bus.ask(

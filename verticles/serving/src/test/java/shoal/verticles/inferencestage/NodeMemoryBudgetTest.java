@@ -19,6 +19,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.CommandException;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
@@ -31,7 +32,8 @@ final class NodeMemoryBudgetTest {
         Path file = folder.resolve("tiny.gguf");
         var recipe = new Recipe("tiny", Recipe.Family.LLAMA, 1, 32, 1, 1, 32, 32, 1024, 262_144, 1e6f, 0, 0, 0, true);
         RandomModel.write(recipe, FileType.Q8_0, false, 1, file, _ -> {});
-        return new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, LAYERS, null, null, null);
+        return new StageMessage.OpenStage(
+                file, Hash256.ZERO, Hash256.ZERO, LAYERS, null, null, null, Overlays.NONE, List.of(), false);
     }
 
     static Profile.Compute offering(long bytes) {
@@ -61,7 +63,7 @@ final class NodeMemoryBudgetTest {
     void aStageThatIsBeingOpenedHoldsItsMemory(@TempDir Path folder) throws IOException {
         StageMessage.OpenStage wish = tinyStage(folder);
         var memory = new NodeMemoryBudget(offering(300_000), 0);
-        try (var host = new StageRegistry(offering(300_000));
+        try (var host = new StageRegistry(offering(300_000), null);
                 ModelFile file = ModelFile.open(wish.file())) {
             LongSupplier reserve = () -> memory.reserve(
                             file.header(),

@@ -45,6 +45,7 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameType;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -87,7 +88,7 @@ class StageNodeTest {
     private final class Node {
         final QuicEndpoint endpoint = endpoint(Role.NODE);
         final CommandBus bus = CommandBus.install(endpoint.vertx());
-        final StageRegistry host = new StageRegistry(profile.compute());
+        final StageRegistry host = new StageRegistry(profile.compute(), null);
         final int stage;
 
         Node(int stage) {
@@ -95,7 +96,17 @@ class StageNodeTest {
             await(endpoint.vertx().deployVerticle(new InferenceStageVerticle(endpoint, bus, profile, host)));
             await(bus.ask(
                     BusAddresses.OPEN_STAGE,
-                    new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(stage), 0, null)));
+                    new StageMessage.OpenStage(
+                            MODEL,
+                            Hash256.ZERO,
+                            Hash256.ZERO,
+                            LAYERS.get(stage),
+                            0,
+                            null,
+                            null,
+                            Overlays.NONE,
+                            List.of(),
+                            false)));
         }
 
         Result.TaskAccepted join(Epoch epoch, Command.@Nullable Senders senders) {
@@ -379,7 +390,8 @@ class StageNodeTest {
                 throw new OutOfMemoryError("of this test");
             }
         };
-        var wish = new StageMessage.OpenStage(MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(1), 0, null, coming);
+        var wish = new StageMessage.OpenStage(
+                MODEL, Hash256.ZERO, Hash256.ZERO, LAYERS.get(1), 0, null, coming, Overlays.NONE, List.of(), false);
         var failure =
                 assertThrows(CompletionException.class, () -> await(first.bus.ask(BusAddresses.OPEN_STAGE, wish)));
         assertEquals("of this test", failure.getCause().getMessage());

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -25,6 +26,7 @@ import shoal.codec.command.CommandException;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.config.ProfileReader;
 
@@ -42,7 +44,7 @@ class StageRegistryTest {
     void asManyThreadsComputeAsTheProfileSays(int threads) {
         Set<Thread> before = computing();
         var profile = new ProfileReader().set("compute.threads=" + threads).read();
-        try (var _ = new StageRegistry(profile.compute())) {
+        try (var _ = new StageRegistry(profile.compute(), null)) {
             Set<Thread> more = computing();
             more.removeAll(before);
             assertEquals(threads - 1, more.size());
@@ -60,9 +62,10 @@ class StageRegistryTest {
                 file,
                 _ -> {});
         var layers = new LayerRange(0, 0);
-        var wish = new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, layers, null, null, null);
+        var wish = new StageMessage.OpenStage(
+                file, Hash256.ZERO, Hash256.ZERO, layers, null, null, null, Overlays.NONE, List.of(), false);
         ProfileReader profile = new ProfileReader().set("compute.device=cpu").set("compute.memoryBytes=2000000");
-        try (var host = new StageRegistry(profile.read().compute())) {
+        try (var host = new StageRegistry(profile.read().compute(), null)) {
             host.open(wish);
             Stage stage = host.find(Hash256.ZERO, layers);
             assertEquals(
@@ -76,15 +79,17 @@ class StageRegistryTest {
         }
         long weights;
         try (var host = new StageRegistry(
-                profile.set("compute.contextLength=20000").read().compute())) {
+                profile.set("compute.contextLength=20000").read().compute(), null)) {
             assertTrue(host.open(wish).memoryBytes() <= 2_000_000);
             Stage stage = host.find(Hash256.ZERO, layers);
             weights = stage.memory().weightsBytes();
             assertEquals((2_000_000 - weights) / 128, host.room(stage).contextLength());
         }
-        try (var host = new StageRegistry(profile.set("compute.memoryBytes=" + (weights + 255 * 128))
-                .read()
-                .compute())) {
+        try (var host = new StageRegistry(
+                profile.set("compute.memoryBytes=" + (weights + 255 * 128))
+                        .read()
+                        .compute(),
+                null)) {
             assertEquals(
                     ErrorCode.MEMORY,
                     assertThrows(CommandException.class, () -> host.open(wish)).code());
@@ -101,13 +106,31 @@ class StageRegistryTest {
             experts = ExpertRegistry.of(model.header());
             size = model.sizeBytes();
         }
-        var first =
-                new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(0, 0), null, null, null);
-        var second =
-                new StageMessage.OpenStage(file, Hash256.ZERO, Hash256.ZERO, new LayerRange(1, 1), null, null, null);
+        var first = new StageMessage.OpenStage(
+                file,
+                Hash256.ZERO,
+                Hash256.ZERO,
+                new LayerRange(0, 0),
+                null,
+                null,
+                null,
+                Overlays.NONE,
+                List.of(),
+                false);
+        var second = new StageMessage.OpenStage(
+                file,
+                Hash256.ZERO,
+                Hash256.ZERO,
+                new LayerRange(1, 1),
+                null,
+                null,
+                null,
+                Overlays.NONE,
+                List.of(),
+                false);
         long limit = 2 * ExpertSlots.leastBytes(experts);
         try (var host = new StageRegistry(
-                new ProfileReader().set("compute.expertBytes=" + limit).read().compute())) {
+                new ProfileReader().set("compute.expertBytes=" + limit).read().compute(), null)) {
             host.open(first);
             ExpertCache cache = host.expertCache(host.find(Hash256.ZERO, first.layers()));
             cache.pin(cache.registry().all());
@@ -125,7 +148,7 @@ class StageRegistryTest {
             assertEquals(limit, cache.limitBytes());
         }
         try (var host = new StageRegistry(
-                new ProfileReader().set("compute.expertBytes=1000").read().compute())) {
+                new ProfileReader().set("compute.expertBytes=1000").read().compute(), null)) {
             String why = assertThrows(IllegalArgumentException.class, () -> host.open(first))
                     .getMessage();
             assertTrue(why.startsWith("the limit for experts is 1,000 bytes, but every token needs 2 experts"), why);
@@ -134,7 +157,7 @@ class StageRegistryTest {
                 .set("compute.device=cpu")
                 .set("compute.contextLength=16")
                 .set("compute.memoryBytes=" + (size - experts.totalBytes() / 4));
-        try (var host = new StageRegistry(small.read().compute())) {
+        try (var host = new StageRegistry(small.read().compute(), null)) {
             host.open(new StageMessage.OpenStage(
                     file,
                     Hash256.ZERO,
@@ -142,7 +165,10 @@ class StageRegistryTest {
                     new LayerRange(0, experts.layers().getLast()),
                     null,
                     null,
-                    null));
+                    null,
+                    Overlays.NONE,
+                    List.of(),
+                    false));
             assertTrue(host.expertCaches().getFirst().limitBytes() < experts.totalBytes());
         }
     }

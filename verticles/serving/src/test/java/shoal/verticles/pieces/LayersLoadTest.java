@@ -87,10 +87,10 @@ class LayersLoadTest {
         all.addAll(List.of(settings));
         var node = new Peer(directory.resolve("node"), Role.NODE, bootstrap, all.toArray(String[]::new));
         peers.add(node);
-        host = new StageRegistry(node.profile.compute());
+        host = new StageRegistry(node.profile.compute(), null);
         await(node.vertx.deployVerticle(new InferenceStageVerticle(node.endpoint, node.bus, node.profile, host)));
-        await(node.vertx.deployVerticle(
-                new ShardLoaderVerticle(Environment.ofProcess(), node.endpoint, node.bus, node.profile, node.store)));
+        await(node.vertx.deployVerticle(new ShardLoaderVerticle(
+                Environment.ofProcess(), node.endpoint, node.bus, node.profile, node.store, null)));
         return node;
     }
 

@@ -83,7 +83,7 @@ public final class TorrentNode implements AutoCloseable {
     }
 
     public List<Metainfo> open(TorrentLink link) {
-        return await(bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link)));
+        return await(bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, null)));
     }
 
     public Future<TransferMessage.FileFetched> begin(Metainfo file) {

@@ -249,7 +249,7 @@ class TorrentVerticleTest {
                         : message);
         TorrentNode taker = node();
         Future<List<Metainfo>> first = taker.bus.ask(
-                BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(bare(torrents.v1(), liar.address())));
+                BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(bare(torrents.v1(), liar.address()), null));
         log.awaitLine(".*dropped Scripted at " + liar.address() + ": " + words);
         taker.open(bare(torrents.v1(), client(torrents.v1()).address()));
         assertArrived(await(taker.begin(await(first).getFirst())));

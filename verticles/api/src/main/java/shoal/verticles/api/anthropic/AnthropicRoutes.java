@@ -41,7 +41,9 @@ public record AnthropicRoutes(ModelRouter models, GenerationService generator) {
                                 () -> new JobMessage.Tokenize(
                                         ChatRequestParser.read(AnthropicRequestTranslator.toChat(body), warnings),
                                         true,
-                                        true))
+                                        true,
+                                        "",
+                                        null))
                         .onSuccess(prompt -> JsonResponses.write(
                                 request,
                                 200,

@@ -71,11 +71,7 @@ final class BackgroundGeneration {
 
     /** @param copied as {@link DetachedClient#copied} */
     BackgroundGeneration(
-            Shared shared,
-            KeptAnswer answer,
-            boolean isTakeover,
-            Future<?> copied,
-            Consumer<AnswerCopyInput> replica) {
+            Shared shared, KeptAnswer answer, boolean isTakeover, Future<?> copied, Consumer<AnswerCopyInput> replica) {
         this.shared = shared;
         this.answer = answer;
         this.isTakeover = isTakeover;

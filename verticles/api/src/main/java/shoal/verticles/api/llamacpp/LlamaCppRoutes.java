@@ -44,7 +44,9 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
         boolean withPieces = flag(body, "with_pieces");
         return generator
                 .tokenize(
-                        request, model, () -> new JobMessage.Tokenize(prompt, flag(body, "add_special"), parseSpecial))
+                        request,
+                        model,
+                        () -> new JobMessage.Tokenize(prompt, flag(body, "add_special"), parseSpecial, "", null))
                 .map(tokens -> counted(request, tokens, _ -> withPieces ? BYTES_PER_PIECE : BYTES_PER_ID))
                 .onSuccess(tokens -> {
                     ObjectNode json = JsonResponses.object();
@@ -89,7 +91,9 @@ public record LlamaCppRoutes(ModelRouter models, GenerationService generator, in
                         () -> new JobMessage.Tokenize(
                                 new JobMessage.Prompt.Tokens(RequestFields.tokenIds(body.path("tokens"), "tokens")),
                                 false,
-                                false))
+                                false,
+                                "",
+                                null))
                 .map(tokens ->
                         counted(request, tokens, id -> tokens.vocabulary().apply(id).length))
                 .onSuccess(tokens -> JsonResponses.write(

@@ -32,7 +32,8 @@ final class TokenQuotaMeterTest {
         var meter = new TokenQuotaMeter(people);
         for (int cached : List.of(0, told)) {
             TokenQuotaMeter.Tab tab = meter.open(ann.user());
-            tab.hear(new JobMessage.GenerationAccepted("m", new JobMessage.Tokenized(PROMPT, _ -> new byte[0])));
+            tab.hear(new JobMessage.GenerationAccepted(
+                    "m", new JobMessage.Tokenized(PROMPT, _ -> new byte[0]), List.of()));
             tab.hear(new JobMessage.GenerationEvent.Token(List.of(), List.of(), null, null, cached));
             tab.close();
         }

@@ -184,8 +184,8 @@ public final class FetchCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON line a second, and a last one with where bytes came from.")
     private boolean json;
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     private final Environment environment;
 
@@ -262,8 +262,8 @@ public final class FetchCommand implements Callable<Integer> {
         }
         HttpDownloadClient web = httpDownloadClient(webSeeds);
         Files.createDirectories(out);
-        try (CommandPeer peer =
-                CommandPeer.open(environment, out.resolve(".shoal"), listenAt(origins), secretFile, settings)) {
+        try (CommandPeer peer = CommandPeer.open(
+                environment, out.resolve(".shoal"), listenAt(origins), secretOption.file(), settings)) {
             Target target = link != null ? target(link) : target(peer, origins);
             // The file may be there already, and then no peer is asked.
             if (target != null && target.name != null && link != null) {

@@ -154,8 +154,8 @@ final class MagnetModel {
                         peer.endpoint, peer.store, peer.bus, peer.profile, List.of(), web, () -> others)
                 .alsoFrom(List.of(link))));
         BlockingWait.await(peer.deploy(TorrentVerticle.forLinks(environment, peer.store, peer.bus, peer.profile)));
-        List<Metainfo> files =
-                BlockingWait.await(peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link)));
+        List<Metainfo> files = BlockingWait.await(
+                peer.bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, null)));
         Metainfo first = files.getFirst();
         if (early && !first.isProvisional()) {
             Gguf header = header(peer, first);
@@ -204,6 +204,7 @@ final class MagnetModel {
 
     private static TransferMessage.FileFetched ask(CommandPeer peer, Metainfo file, TransferMessage.Part part) {
         return BlockingWait.await(peer.bus.ask(
-                BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part)));
+                BusAddresses.FETCH,
+                new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, 0, null)));
     }
 }

@@ -10,6 +10,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
@@ -47,8 +48,8 @@ public final class PushCommand implements Callable<Integer> {
             description = "Print the key's node id, for push.allow in the rendezvous' profile, and do nothing else.")
     private boolean showKey;
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     @Option(names = "--json", description = "Print one JSON line a second, and one for each file that is there.")
     private boolean json;
@@ -83,7 +84,7 @@ public final class PushCommand implements Callable<Integer> {
         }
         Path scratch = CommandPeer.passingDirectory(environment, "shoal-push-");
         var progress = new ProgressDisplay(environment, json);
-        try (CommandPeer peer = CommandPeer.open(environment, scratch, secretFile, key)) {
+        try (CommandPeer peer = CommandPeer.open(environment, scratch, secretOption.file(), key)) {
             PushSender sender = BlockingWait.await(
                     peer.endpoint.connect(target).compose(connection -> PushSender.open(peer.vertx, connection)));
             for (Path file : files) {

@@ -87,8 +87,8 @@ public final class SeedCommand implements Callable<Integer> {
                             + " bytes sent so far, as long as there are more.")
     private boolean json;
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     private final Environment environment;
 
@@ -111,7 +111,7 @@ public final class SeedCommand implements Callable<Integer> {
         }
         swarm.applyTo(settings);
         version.isV2();
-        CommandPeer peer = CommandPeer.open(environment, store, bind, secretFile, settings);
+        CommandPeer peer = CommandPeer.open(environment, store, bind, secretOption.file(), settings);
         environment.lifetime().atExit("goodbye", () -> BlockingWait.await(peer.endpoint.close()));
         List<StoredFile> seeded = adopt(environment, peer, files);
         ConsoleLog.onlyWarnings(

@@ -44,7 +44,7 @@ public final class Capacities {
     public static SwarmCapacity alone(Environment environment, Profile.Compute compute, Set<GgmlType> types) {
         VectorModule.requireFor(compute.kernels());
         ConsoleLog.onlyWarnings(environment, StageRegistry.class.getName());
-        try (var host = new StageRegistry(compute)) {
+        try (var host = new StageRegistry(compute, null)) {
             Map<GgmlType, Long> speeds =
                     types.stream().collect(Collectors.toMap(type -> type, new SpeedProbe(host)::bytesPerSecond));
             int cores = Cores.count();

@@ -36,11 +36,6 @@ public record ModelApiClient(
         @Nullable MachineStore machine) {
     private static final int MOST_NAMED = 6;
 
-    /** For a swarm that is known by its address alone. */
-    public ModelApiClient(Environment environment, SwarmHttpClient page) {
-        this(environment, page, null);
-    }
-
     public static ModelApiClient of(Environment environment, MachineStore machine) throws IOException {
         return new ModelApiClient(environment, SwarmHttpClient.of(machine, null), machine);
     }

@@ -35,22 +35,8 @@ final class ComputeOptions {
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 
-    @Option(names = "--kernels", paramLabel = "NAME", description = "auto, native, vector, scalar, opencl or cuda.")
-    private @Nullable String kernels;
-
-    @Option(
-            names = "--device",
-            paramLabel = "NAME",
-            description = "auto, cpu, or one that doctor lists, such as vulkan:0; several with commas between them.")
-    private @Nullable String device;
-
-    @Option(
-            names = "--device-layers",
-            paramLabel = "N",
-            defaultValue = "auto",
-            description = "How many layers the device takes, the CPU the rest; auto for as many as fit.")
-    @SuppressWarnings("NullAway.Init")
-    private String deviceLayers;
+    @Mixin
+    private final DeviceOptions devices = new DeviceOptions();
 
     @Option(
             names = "--threads",
@@ -92,9 +78,9 @@ final class ComputeOptions {
         LocalModel opened = LocalModel.open(
                 environment,
                 model,
-                provider(),
+                devices.provider(),
                 threads,
-                KernelSettings.deviceLayers(deviceLayers),
+                devices.layers(),
                 CacheSetting.of(cacheType),
                 allowsInt8,
                 maxContext(),
@@ -141,7 +127,7 @@ final class ComputeOptions {
         return LocalModel.open(
                 environment,
                 new FoundModel(draft),
-                onCpu ? KernelSettings.CPU : provider(),
+                onCpu ? KernelSettings.CPU : devices.provider(),
                 threads,
                 SplitKernels.AS_MANY_AS_FIT,
                 CacheSetting.AUTO,
@@ -152,10 +138,5 @@ final class ComputeOptions {
                             model.header(), header, Math.min(maxContext(), positions), model.cacheFormat());
                     return 0;
                 });
-    }
-
-    /** The kernels by name, or null for the fastest. */
-    private @Nullable String provider() {
-        return KernelSettings.providerFor(kernels, device);
     }
 }

@@ -38,6 +38,7 @@ import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.LinkOptions;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.files.SecretOption;
 import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.disk.AtomicFile;
@@ -132,11 +133,8 @@ public final class GenerateCommand implements Callable<Integer> {
     @Mixin
     private final SwarmRequest swarm;
 
-    @Option(
-            names = "--secret-file",
-            paramLabel = "FILE",
-            description = "The cluster's secret, where the coordinator has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     @Option(
             names = "--receipt",
@@ -222,7 +220,7 @@ public final class GenerateCommand implements Callable<Integer> {
     private Map<String, Object> here(FoundModel model, ArrivalDisplay display, PrintStream out, Sampling asked)
             throws IOException {
         try (LocalModel local = computeOptions.open(model, _ -> prefixOptions.allowsInt8(model), this::positions);
-                var _ = prefixOptions.attach(local, model, secretFile);
+                var _ = prefixOptions.attach(local, model, secretOption.file());
                 Drafter drafter = draftOptions.open(local, model, computeOptions, (long) ids.length + tokens)) {
             Sampling sampling = samplingOptions.withRecommended(asked, local.header(), preset);
             LocalGenerator generator = local.generator();
@@ -289,7 +287,7 @@ public final class GenerateCommand implements Callable<Integer> {
         if (at.isEmpty() || at.contains("://")) {
             return atPage(swarm.page(at, "name a model with --model"), out, sampling);
         }
-        ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
+        ClusterSecret secret = secretOption.read();
         try (var client = new GenerateClient(environment, secret, "shoal " + Version.number())) {
             if (receipt != null) {
                 client.askForReceipts();

@@ -8,12 +8,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bridge.internal.model.CacheSetting;
-import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.model.ModelConfig;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
@@ -44,22 +43,8 @@ public final class LogitsCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private String cacheType;
 
-    @Option(names = "--kernels", paramLabel = "NAME", description = "auto, native, vector, scalar, opencl or cuda.")
-    private @Nullable String kernels;
-
-    @Option(
-            names = "--device",
-            paramLabel = "NAME",
-            description = "auto, cpu, or one that doctor lists, such as vulkan:0.")
-    private @Nullable String device;
-
-    @Option(
-            names = "--device-layers",
-            paramLabel = "N",
-            defaultValue = "auto",
-            description = "How many layers the device takes, the CPU the rest; auto for as many as fit.")
-    @SuppressWarnings("NullAway.Init")
-    private String deviceLayers;
+    @Mixin
+    private final DeviceOptions devices = new DeviceOptions();
 
     @Option(names = "--json", description = "Print {\"logits\":[…]}, one for each token id.")
     private boolean json;
@@ -72,12 +57,12 @@ public final class LogitsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        int layers = KernelSettings.deviceLayers(deviceLayers);
+        int layers = devices.layers();
         Path model = Models.resolve(modelName, environment);
         try (LocalModel local = LocalModel.open(
                 environment,
                 new FoundModel(model),
-                KernelSettings.providerFor(kernels, device),
+                devices.provider(),
                 0,
                 layers,
                 CacheSetting.of(cacheType),

@@ -5,12 +5,10 @@ import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Variable;
@@ -29,16 +27,8 @@ final class PeerAsker implements AutoCloseable {
         String named = Variable.SHOAL_SECRET_FILE.in(environment.variables()).strip();
         Path file = secretFile != null || named.isEmpty() ? secretFile : environment.path(named);
         ClusterSecret secret = file == null ? null : ClusterSecret.read(file);
-        var settings = new QuicEndpoint.Settings(
-                null,
-                List.of(),
-                Role.CLIENT,
-                "",
-                secret,
-                "shoal " + Version.number(),
-                QuicEndpoint.PROTOCOL,
-                null,
-                environment.localSecret());
+        var settings =
+                QuicEndpoint.Settings.ofClient(environment.localSecret(), secret, "shoal " + Version.number(), null);
         endpoint = CompletableFuture.supplyAsync(
                 () -> {
                     Vertx vertx = LibraryLoading.toItsEnd(() -> Vertx.vertx(

@@ -48,7 +48,7 @@ final class SwarmConversation extends Conversation {
 
     @Override
     ModelApiClient swarm() {
-        return new ModelApiClient(environment, page);
+        return new ModelApiClient(environment, page, null);
     }
 
     @Override

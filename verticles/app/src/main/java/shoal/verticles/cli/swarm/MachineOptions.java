@@ -17,6 +17,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
@@ -27,7 +28,6 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.GpuOffer;
 import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.config.Amounts;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
@@ -50,15 +50,6 @@ import tools.jackson.databind.node.JsonNodeFactory;
 
 /** The options that {@code up} and {@code join} share. */
 final class MachineOptions {
-    /** The help lists options by this number, and those without one have -1. */
-    static final int EVERYDAY = -100;
-
-    static final String EXPERT_BYTES_HELP =
-            "compute.expertBytes: most memory for the experts of a mixture, such as 4G; the others come when a token needs them.";
-
-    static final String HOLD_EXPERTS_HELP =
-            "compute.holdExperts: which experts of each layer this machine keeps for others, such as 0-3, even or all.";
-
     /** The options that the store does not remember, and that a machine in the background must be given. */
     static final List<String> FOR_ONE_RUN = List.of(
             "--port",
@@ -92,7 +83,6 @@ final class MachineOptions {
 
     @Option(
             names = {"-d", "--background"},
-            order = EVERYDAY,
             description = "Go on in the background once it has started. shoal down ends it.")
     private boolean background;
 
@@ -104,7 +94,6 @@ final class MachineOptions {
 
     @Option(
             names = "--port",
-            order = EVERYDAY + 2,
             paramLabel = "N",
             description =
                     "api.port: TCP port of the page and the API (default: 8080, or the next free one), 0 for any.")
@@ -112,21 +101,18 @@ final class MachineOptions {
 
     @Option(
             names = "--store",
-            order = EVERYDAY + 4,
             paramLabel = "DIR",
             description = "Where keys, settings, roster and files lie. Default: " + DefaultStore.MACHINE_HELP)
     private @Nullable Path store;
 
     @Option(
             names = "--name",
-            order = EVERYDAY + 1,
             paramLabel = "NAME",
             description = "What the others call this machine, and with up the swarm (default: the host's name).")
     private @Nullable String name;
 
     @Option(
             names = "--listen-addr",
-            order = EVERYDAY + 3,
             paramLabel = "HOST",
             description =
                     "quic.host: the address to listen on (default: all); 127.0.0.1 keeps the swarm on this machine.")
@@ -145,18 +131,14 @@ final class MachineOptions {
             description = "api.keyFile: a file with the key that clients must send. It is remembered.")
     private @Nullable Path apiKeyFile;
 
-    @Option(names = "--hold-experts", paramLabel = "LIST", description = HOLD_EXPERTS_HELP)
-    private @Nullable String holdExperts;
-
-    @Option(names = "--expert-bytes", paramLabel = "BYTES", description = EXPERT_BYTES_HELP)
-    private @Nullable String expertBytes;
+    @Mixin
+    private final ExpertOptions experts = new ExpertOptions();
 
     @Option(names = "--public", description = Links.PUBLIC_HELP)
     private boolean isPublic;
 
     @Option(
             names = "--set",
-            order = EVERYDAY + 5,
             paramLabel = "KEY=VALUE",
             description = "Set a profile key for this run. shoal config set keeps one.")
     private List<String> assignments = List.of();
@@ -406,17 +388,10 @@ final class MachineOptions {
                 "quic.advertise",
                 advertisedAddress == null ? null : List.of(advertisedAddress));
         RoleCommand.option(reader, "--public", "torrent.public", isPublic ? true : null);
-        expertBytes(reader, expertBytes);
-        RoleCommand.option(reader, "--hold-experts", "compute.holdExperts", holdExperts);
+        experts.apply(reader);
         for (String assignment : assignments) {
             String name = assignment.replaceFirst("(?s)=.*", "");
             reader.set(SettingNames.key(name) + assignment.substring(name.length()));
-        }
-    }
-
-    static void expertBytes(ProfileReader reader, @Nullable String given) {
-        if (given != null) {
-            reader.option("--expert-bytes", "compute.expertBytes", Amounts.bytes("--expert-bytes", given));
         }
     }
 

@@ -23,6 +23,7 @@ import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.wire.Frame;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.files.SecretOption;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.machine.SwarmHttpClient;
@@ -58,8 +59,8 @@ public final class PlanCommand implements Callable<Integer> {
                     + "One plan for each model that they serve.")
     private List<String> bootstrap = List.of();
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, if it has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     @Parameters(
             index = "0",
@@ -166,7 +167,7 @@ public final class PlanCommand implements Callable<Integer> {
         for (String address : bootstrap) {
             first.add(Endpoint.parse(address));
         }
-        ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
+        ClusterSecret secret = secretOption.read();
         try (var probe = new SwarmProbe(environment, secret, "shoal " + Version.number())) {
             var plans = new ArrayList<JsonNode>();
             for (String plan : probe.plans(first, wish)) {

@@ -12,11 +12,13 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.SecretOption;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.client.NodeAdminClient;
@@ -50,8 +52,8 @@ public abstract class RestCommand implements Callable<Integer> {
                     "The machine's page, or a node's QUIC address. From another machine only with the node's key, from --store.")
     private @Nullable String at;
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, where it has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     @Option(names = "--json", description = "Print one JSON object.")
     private boolean json;
@@ -78,7 +80,7 @@ public abstract class RestCommand implements Callable<Integer> {
         Path directory = machine == null ? directory() : LocalSwarmRecords.files(machine.path());
         PidFile note = at == null ? running(directory) : null;
         Endpoint target = note == null ? Endpoint.parse(String.valueOf(at)) : note.quic();
-        Path secret = secretFile;
+        Path secret = secretOption.file();
         if (secret == null && note != null && note.secretFile() != null) {
             secret = Path.of(note.secretFile());
         }

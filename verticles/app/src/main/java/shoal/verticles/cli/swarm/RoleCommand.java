@@ -7,6 +7,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
@@ -244,11 +245,8 @@ public abstract class RoleCommand implements Callable<Integer> {
                 description = "compute.memoryBytes: most that layers and KV cache may take, such as 6G.")
         private @Nullable String maxMemory;
 
-        @Option(names = "--hold-experts", paramLabel = "LIST", description = MachineOptions.HOLD_EXPERTS_HELP)
-        private @Nullable String holdExperts;
-
-        @Option(names = "--expert-bytes", paramLabel = "BYTES", description = MachineOptions.EXPERT_BYTES_HELP)
-        private @Nullable String expertBytes;
+        @Mixin
+        private final ExpertOptions experts = new ExpertOptions();
 
         @Option(names = "--enable-torrent", description = "torrent.enabled: fetch missing shards from peers.")
         private boolean enableTorrent;
@@ -288,8 +286,7 @@ public abstract class RoleCommand implements Callable<Integer> {
             if (maxMemory != null) {
                 reader.option("--max-memory", "compute.memoryBytes", Amounts.bytes("--max-memory", maxMemory));
             }
-            MachineOptions.expertBytes(reader, expertBytes);
-            option(reader, "--hold-experts", "compute.holdExperts", holdExperts);
+            experts.apply(reader);
             if (enableTorrent) {
                 reader.option("--enable-torrent", "torrent.enabled", true);
             }

@@ -21,6 +21,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.member.MachineNames;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
+import shoal.verticles.cli.files.SecretOption;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmHttpClient;
@@ -57,8 +58,8 @@ public final class VerifyCommand implements Callable<Integer> {
             description = "Whom to ask about the DHT first; else whom the coordinator names.")
     private List<String> bootstrap = List.of();
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "The cluster's secret, if it has one.")
-    private @Nullable Path secretFile;
+    @Mixin
+    private final SecretOption secretOption = new SecretOption();
 
     @Option(
             names = "--tokens",
@@ -102,7 +103,7 @@ public final class VerifyCommand implements Callable<Integer> {
         // Members answer only members, so the probe acts for this machine.
         MachineStore own = door.machineAmong(proof.path("stages").findValuesAsString("node"))
                 .orElse(null);
-        ClusterSecret secret = secretFile == null ? null : ClusterSecret.read(secretFile);
+        ClusterSecret secret = secretOption.read();
         try (var probe = new SwarmProbe(
                 environment,
                 secret,

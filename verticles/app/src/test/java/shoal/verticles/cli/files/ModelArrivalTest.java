@@ -284,7 +284,8 @@ final class ModelArrivalTest {
             Function<TransferMessage.Part, io.vertx.core.Future<TransferMessage.FileFetched>> fetch =
                     part -> node.bus.ask(
                             BusAddresses.FETCH,
-                            new TransferMessage.FetchFile(metainfo.piecesRoot(), metainfo.name(), List.of(), part));
+                            new TransferMessage.FetchFile(
+                                    metainfo.piecesRoot(), metainfo.name(), List.of(), part, 0, null));
             var begun = new Semaphore(0);
             node.bus.listen(BusAddresses.FETCH_BEGUN, _ -> begun.release());
             var rest = fetch.apply(new TransferMessage.Part.Rest());
@@ -294,7 +295,9 @@ final class ModelArrivalTest {
                     metainfo.piecesRoot(),
                     metainfo.name(),
                     List.of(),
-                    new TransferMessage.Part.Layers(new LayerRange(0, 0)));
+                    new TransferMessage.Part.Layers(new LayerRange(0, 0)),
+                    0,
+                    null);
             node.bus.ask(BusAddresses.FETCH, first);
             begun.acquire();
             node.bus.tell(BusAddresses.FETCH_WITHDRAWN, first);

@@ -112,7 +112,7 @@ public final class ModelFinder {
     }
 
     private Future<List<Metainfo>> open(TorrentLink link) {
-        return bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link));
+        return bus.ask(BusAddresses.OPEN_TORRENT, new TransferMessage.OpenTorrent(link, null));
     }
 
     /** Nodes can fetch parts of one file with a v2 tree. Any other model has to be whole at a bootstrap first. */

@@ -23,7 +23,8 @@ import shoal.codec.wire.Overlays;
 public record RequiredNodeFeatures(
         String architecture, boolean embeds, boolean newerTypes, ExpertRegistry experts, List<String> abilities) {
     /** Every node meets these. */
-    public static final RequiredNodeFeatures NONE = new RequiredNodeFeatures("llama", false, false);
+    public static final RequiredNodeFeatures NONE =
+            new RequiredNodeFeatures("llama", false, false, ExpertRegistry.NONE, List.of());
 
     /** The families of nodes that name none. */
     private static final List<String> UNLISTED = List.of(
@@ -44,10 +45,6 @@ public record RequiredNodeFeatures(
             "bert",
             "nomic-bert",
             "gemma-embedding");
-
-    public RequiredNodeFeatures(String architecture, boolean embeds, boolean newerTypes) {
-        this(architecture, embeds, newerTypes, ExpertRegistry.NONE, List.of());
-    }
 
     /** A vocabulary file has no tensors, so the model's file type counts too. */
     static RequiredNodeFeatures of(Gguf header, Overlays overlays) {

@@ -28,6 +28,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
+import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
@@ -112,7 +113,8 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
             members.ask(older, "is up")
                     .map(_ -> {
                         assertTrue(members.isWorking(older));
-                        members.require(new RequiredNodeFeatures(family, embeds, newerTypes));
+                        members.require(
+                                new RequiredNodeFeatures(family, embeds, newerTypes, ExpertRegistry.NONE, List.of()));
                         assertFalse(members.isWorking(older));
                         return members.unfit(Objects.requireNonNull(members.get(older)));
                     })
