@@ -22,7 +22,7 @@
 #define LANES 16
 #define GROUP_COLUMNS (BLOCK * LANES)
 
-/* Rows that are read at once, each from a part of the matrix of its own; see docs/adr/0014. */
+/* Rows that are read at once, each from a part of the matrix of its own; see docs/adr/0064. */
 #define STREAMS 4
 
 /* No level takes more tokens row by row, or in bands. */

@@ -138,7 +138,7 @@ BIT_TYPES(OF_BIT_TYPE)
 static int multiply(int layout, int type, const uint8_t *w, int rows, int columns, const void *x, int tokens, float *out, int out_stride,
                     uint8_t *scratch) {
 #ifdef __AVX512F__
-    if (type == Q8_0 && tokens == 1 && shoal_is_zen4) { /* docs/adr/0038 */
+    if (type == Q8_0 && tokens == 1 && shoal_is_zen4) { /* docs/adr/0064 */
         multiply_streams(Q8_0, 1, 1, w, rows, columns, x, out, out_stride);
         return 0;
     }

@@ -23,7 +23,7 @@
 
 /*
  * Prefetches weights that a stream reaches in AHEAD bytes. With AVX-512 they go to L2, which is a third faster there. With AVX2 a short
- * distance leaves the far reading to the processor, which has more loads under way than a program can (docs/adr/0038).
+ * distance leaves the far reading to the processor, which has more loads under way than a program can (docs/adr/0064).
  */
 #ifdef __AVX512F__
 enum { AHEAD = 2048 };

@@ -4,7 +4,7 @@ import shoal.codec.draft.Draft;
 import shoal.codec.draft.StepCosts;
 
 /**
- * Pipelined speculative decoding (ADR 41). While stages would wait, for each other or for a link, further draft tokens follow a step
+ * Pipelined speculative decoding (ADR 58). While stages would wait, for each other or for a link, further draft tokens follow a step
  * through them in small slices:
  *
  * <pre>

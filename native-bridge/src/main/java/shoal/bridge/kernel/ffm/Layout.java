@@ -16,7 +16,7 @@ public enum Layout {
     /** As in activations.h. */
     private static final int MOST_BAND_TOKENS = 32;
 
-    /** The fastest one. ADR 57 has the measurements. */
+    /** The fastest one. ADR 57 has the reasons. */
     public static Layout of(InstructionSet level, GgmlType type, int columns, int tokens) {
         // The limits were measured with AVX2. Where bytes are multiplied in one step, panels should win sooner.
         int most = switch (level) {
