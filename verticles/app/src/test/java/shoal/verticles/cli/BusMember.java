@@ -54,7 +54,8 @@ final class BusMember implements AutoCloseable {
         Identity identity = Identity.create();
         ClusteredEventBus cluster = await(ClusteredEventBus.join(
                 new VertxOptions(),
-                new ClusteredEventBus.Settings(identity.nodeId(), name, "127.0.0.1", 5701, 0, members, secret)));
+                new ClusteredEventBus.Settings(
+                        identity.nodeId(), name, "127.0.0.1", 5701, 0, members, secret, "127.0.0.1")));
         QuicEndpoint endpoint = await(QuicEndpoint.open(cluster.vertx(), identity, settings));
         CommandBus bus = CommandBus.install(cluster.vertx());
         await(cluster.vertx().deployVerticle(new DhtVerticle(endpoint, bus, List.of(bootstrap), name, Role.CLIENT)));

@@ -159,7 +159,7 @@ final class OpenPortsIT {
         owner.close().await();
         assertFalse(members.isEmpty());
         var settings = new ClusteredEventBus.Settings(
-                Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null);
+                Identity.create().nodeId(), "shoal", "127.0.0.1", 5701, 0, members, null, "127.0.0.1");
         assertThrows(
                 IllegalStateException.class,
                 () -> ClusteredEventBus.join(new VertxOptions(), settings)

@@ -85,19 +85,7 @@ public final class ClusteredEventBus {
             int busPort,
             List<Endpoint> members,
             @Nullable ClusterSecret secret,
-            String publicHost) {
-        /** For a member that others reach at the address that it listens on. */
-        public Settings(
-                NodeId self,
-                String name,
-                String host,
-                int port,
-                int busPort,
-                List<Endpoint> members,
-                @Nullable ClusterSecret secret) {
-            this(self, name, host, port, busPort, members, secret, host);
-        }
-    }
+            String publicHost) {}
 
     /**
      * Joins, or founds the cluster. Blocks while it does: call it on a thread that may. Fails if there are members to join and

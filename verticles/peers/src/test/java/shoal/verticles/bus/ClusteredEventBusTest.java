@@ -74,7 +74,8 @@ class ClusteredEventBusTest {
                 portWithALingeringConnection(),
                 0,
                 List.of(),
-                SECRET);
+                SECRET,
+                "127.0.0.1");
         return ClusteredEventBus.join(new VertxOptions(), settings).await();
     }
 

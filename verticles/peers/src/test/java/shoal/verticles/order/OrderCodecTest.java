@@ -11,6 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
+import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.NullNode;
 
 /** The texts are in the form that Shoal 0.4 sends. */
@@ -85,6 +86,24 @@ class OrderCodecTest {
                         List.of(),
                         List.of()),
                 OrderCodec.readReply(new Order.Status(), new Frame.Order("{\"members\":[{\"name\":\"a\"}]}")));
+    }
+
+    @Test
+    void aModelsStatusKeepsItsReleasedJson() {
+        String released = """
+                {"model":"a.gguf","ready":true,"reason":null,"remedy":"","waits_for_nodes":false,"generations":1,
+                "nodes":[{"id":"ab","pid":7,"role":"node","layers":[[0,29]],"epoch":1,"state":"serving","kernels":"native",
+                "name":"desk","differs":null,"memory_bytes":9,"used_bytes":2,"tokens_per_second_alone":1.5,"on_battery":false,
+                "in_use":true,"stages":[[0,29]],"ways":[{"to":"cd","way":"direct","why":""}]}],
+                "groups":[{"layers":[0,29],"token_ms":2.5,"exchange_ms":0.5,"exchanges":4,"gain":1.5,
+                "members":[{"node":"ab","state":"leading","share":0.5,"tokens":3,"trouble":""}]}],
+                "audits":{"percent":5,"checkpoints":2,"confirmed":1,"redone":1,
+                "liars":[{"id":"cd","charge":"lied","time":"now","judge":"ab","evidence":"file","verdict":{"shoal":"verdict 1"}}],
+                "dissolved":0,"excluded":["cd"]},"prompts":[{"read":1,"tokens":2,"text":"half"}],
+                "coordinator":{"id":"ab","name":"desk"}}""".replace("\n", "");
+        ModelStatus status =
+                OrderCodec.read(ModelStatus.class, JsonMapper.shared().readTree(released));
+        assertEquals(released, OrderCodec.json(status).toString());
     }
 
     @Test

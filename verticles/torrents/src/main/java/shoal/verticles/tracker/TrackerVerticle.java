@@ -80,11 +80,6 @@ public final class TrackerVerticle extends VerticleBase {
     private Future<?> securing = Future.succeededFuture();
     private @Nullable HttpServer secure;
 
-    /** A tracker whose seeder, if it has one, listens on the tracker's own address. */
-    public TrackerVerticle(Profile.Tracker settings) {
-        this(settings, settings.address(), List.of());
-    }
-
     /**
      * @param seederHost where the seeder in this process listens
      * @param advertised where the internet reaches it, if a router stands between

@@ -56,11 +56,12 @@ class TrackerDiscoveryTest {
 
     @Test
     void twoClientsMeetAtShoalsTracker() throws Exception {
-        var tracker = new TrackerVerticle(new ProfileReader()
+        var settings = new ProfileReader()
                 .set("tracker.port=0")
                 .set("tracker.intervalSeconds=2")
                 .read()
-                .tracker());
+                .tracker();
+        var tracker = new TrackerVerticle(settings, settings.address(), List.of());
         await(vertx.deployVerticle(tracker));
         String address = tracker.addresses("127.0.0.1").getLast().toString();
         var first = new RecordingSwarm("a", 1001, "ws://127.0.0.1:1", address);
