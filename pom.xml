@@ -55,23 +55,23 @@
     <archunit.version>1.5.1</archunit.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <hazelcast.version>5.6.0</hazelcast.version>
-    <jackson.version>3.1.8</jackson.version>
-    <jackson2.version>2.21.8</jackson2.version>
+    <jackson.version>3.3.1</jackson.version>
+    <jackson2.version>2.23.1</jackson2.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <jmdns.version>3.6.5</jmdns.version>
+    <jmdns.version>3.6.6</jmdns.version>
     <jmh.version>1.37</jmh.version>
     <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
     <langchain4j.version>1.24.0</langchain4j.version>
-    <micrometer.version>1.18.0</micrometer.version>
-    <logback.version>1.6.8</logback.version>
+    <micrometer.version>1.18.1</micrometer.version>
+    <logback.version>1.6.10</logback.version>
     <marked.version>18.1.3</marked.version>
     <dompurify.version>3.4.15</dompurify.version>
     <katex.version>0.18.11</katex.version>
     <highlightjs.version>11.11.1</highlightjs.version>
     <wllama.version>3.13.0</wllama.version>
-    <netty.version>4.2.20.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <openai-java.version>4.111.0</openai-java.version>
     <opentelemetry.version>1.69.1</opentelemetry.version>
     <pdfbox.version>3.0.8</pdfbox.version>
@@ -80,36 +80,36 @@
     <jsoup.version>1.24.1</jsoup.version>
     <mime4j.version>0.8.16</mime4j.version>
     <picocli.version>4.7.7</picocli.version>
-    <jline.version>4.6.0</jline.version>
+    <jline.version>4.7.1</jline.version>
     <qrcodegen.version>1.8.0</qrcodegen.version>
     <slf4j.version>2.0.20</slf4j.version>
     <spring-ai.version>2.1.1</spring-ai.version>
-    <vertx.version>5.2.3</vertx.version>
+    <vertx.version>5.2.5</vertx.version>
     <webrtc-java.version>0.14.0</webrtc-java.version>
-    <zxing.version>3.5.4</zxing.version>
+    <zxing.version>3.6.0</zxing.version>
 
     <!-- Tools of the build. -->
     <central-publishing.version>0.12.0</central-publishing.version>
-    <errorprone.version>2.50.0</errorprone.version>
-    <pitest.version>1.30.2</pitest.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <pitest.version>1.31.0</pitest.version>
     <pitest-junit5.version>1.2.3</pitest-junit5.version>
-    <japicmp.version>0.27.0</japicmp.version>
+    <japicmp.version>1.1.0</japicmp.version>
     <nullaway.version>0.14.4</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <maven-antrun-plugin.version>3.2.0</maven-antrun-plugin.version>
     <maven-clean-plugin.version>3.5.0</maven-clean-plugin.version>
     <maven-compiler-plugin.version>3.16.0</maven-compiler-plugin.version>
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
-    <maven-enforcer-plugin.version>3.7.0</maven-enforcer-plugin.version>
+    <maven-enforcer-plugin.version>3.8.0</maven-enforcer-plugin.version>
     <maven-gpg-plugin.version>3.2.8</maven-gpg-plugin.version>
     <maven-install-plugin.version>3.2.0</maven-install-plugin.version>
     <maven-jar-plugin.version>3.5.1</maven-jar-plugin.version>
     <maven-javadoc-plugin.version>3.12.0</maven-javadoc-plugin.version>
     <maven-resources-plugin.version>3.5.0</maven-resources-plugin.version>
     <maven-shade-plugin.version>3.6.2</maven-shade-plugin.version>
-    <maven-source-plugin.version>3.4.0</maven-source-plugin.version>
-    <maven-surefire-plugin.version>3.6.1</maven-surefire-plugin.version>
-    <spotless.version>3.11.0</spotless.version>
+    <maven-source-plugin.version>3.5.0</maven-source-plugin.version>
+    <maven-surefire-plugin.version>3.7.0</maven-surefire-plugin.version>
+    <spotless.version>3.12.0</spotless.version>
 
     <!-- What the JVM needs beyond its defaults; Main asks for the same flags when it starts itself again. -->
     <shoal.jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading -XX:+UseSerialGC</shoal.jvm.flags>
@@ -147,6 +147,21 @@
         <groupId>io.opentelemetry</groupId>
         <artifactId>opentelemetry-bom</artifactId>
         <version>${opentelemetry.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- These two stand before Vert.x's list, which names older versions. -->
+      <dependency>
+        <groupId>tools.jackson</groupId>
+        <artifactId>jackson-bom</artifactId>
+        <version>${jackson.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>com.fasterxml.jackson</groupId>
+        <artifactId>jackson-bom</artifactId>
+        <version>${jackson2.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -275,38 +290,16 @@
         <artifactId>jspecify</artifactId>
         <version>${jspecify.version}</version>
       </dependency>
-      <dependency>
-        <groupId>tools.jackson.core</groupId>
-        <artifactId>jackson-databind</artifactId>
-        <version>${jackson.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>tools.jackson.core</groupId>
-        <artifactId>jackson-core</artifactId>
-        <version>${jackson.version}</version>
-      </dependency>
-      <!-- For tests. The exclusions keep them from choosing the version of Jackson 2 that goes into shoal.jar. -->
+      <!-- For tests. -->
       <dependency>
         <groupId>com.openai</groupId>
         <artifactId>openai-java</artifactId>
         <version>${openai-java.version}</version>
-        <exclusions>
-          <exclusion>
-            <groupId>com.fasterxml.jackson.core</groupId>
-            <artifactId>*</artifactId>
-          </exclusion>
-        </exclusions>
       </dependency>
       <dependency>
         <groupId>dev.langchain4j</groupId>
         <artifactId>langchain4j-open-ai</artifactId>
         <version>${langchain4j.version}</version>
-        <exclusions>
-          <exclusion>
-            <groupId>com.fasterxml.jackson.core</groupId>
-            <artifactId>*</artifactId>
-          </exclusion>
-        </exclusions>
       </dependency>
       <dependency>
         <groupId>dev.langchain4j</groupId>
@@ -656,7 +649,8 @@
                   <message>Shoal needs JDK 25. Set JAVA_HOME to one, or build with ./shoal, which looks for it.</message>
                 </requireJavaVersion>
                 <requireMavenVersion>
-                  <version>[3.8,)</version>
+                  <version>[3.10,)</version>
+                  <message>Shoal needs Maven 3.10. Install it, or build with ./shoal, which fetches it.</message>
                 </requireMavenVersion>
               </rules>
             </configuration>

@@ -11,5 +11,8 @@ for module in codec native-bridge verticles/library; do
   cp "$release/$module"/target/shoal-*[0-9].jar "$release/shoal-${module##*/}.jar"
   modules+=,$module
 done
-JAVA_HOME=$(./shoal java-home) mvn -B -q -Dstyle.color=never "-Dshoal.released=$release" -pl "$modules" jar:jar japicmp:cmp
+. ./shoal java-home >/dev/null
+load_build
+need_maven
+mvn -B -q -Dstyle.color=never "-Dshoal.released=$release" -pl "$modules" jar:jar japicmp:cmp
 echo "ok: the public classes of $1 are all there"

@@ -3,7 +3,10 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p target
+. ./shoal java-home >/dev/null
+load_build
+need_maven
 # A failure in one module must not hide those of the modules above it.
-JAVA_HOME=$(./shoal java-home) mvn -B -ntp -Dmaven.test.failure.ignore -Dsurefire.failIfNoSpecifiedTests=false -pl verticles/app -am "$@" test |
+mvn -B -ntp -Dmaven.test.failure.ignore -Dsurefire.failIfNoSpecifiedTests=false -pl verticles/app -am "$@" test |
   tee target/unit.log
 ! grep -aE '^\[ERROR\] (Tests run:|.*forked (VM|process))' target/unit.log

@@ -12,6 +12,19 @@ need_maven() { # [TOOL…]: further ones
   find_jdk javac
   export SHOAL_LEVELS=${SHOAL_LEVELS:-own} # The kernels for other processors would double the time of a build.
   export JAVA_HOME MAVEN_OPTS="${MAVEN_OPTS:-} --sun-misc-unsafe-memory-access=allow" # Maven's own libraries would warn
+  if [[ $(mvn -B --version 2>/dev/null) = *'Apache Maven 3.'[0-9].* ]]; then use_own_maven; fi
+}
+
+# Most package managers have a Maven before 3.10. That one fetches the newer, so the user's mirrors and proxies apply.
+use_own_maven() {
+  local own=$home/.shoal/apache-maven-$maven_version
+  if [ ! -d "$own" ]; then
+    say "fetching Maven $maven_version into .shoal, since yours is older …"
+    (cd "$home" && mvn -B -q -N -Dstyle.color=never dependency:unpack "-Dartifact=org.apache.maven:apache-maven:$maven_version:tar.gz:bin" \
+      -Dmdep.overWriteReleases -DoutputDirectory=.shoal/unpacked) >&2 </dev/null && mv "$home/.shoal/unpacked/${own##*/}" "$own" ||
+      fail "could not fetch Maven $maven_version. $(way_to maven)"
+  fi
+  PATH=$own/bin:$PATH
 }
 
 tell_step() { printf '  %d:%02d  %s\n' $(((SECONDS - ${began:-0}) / 60)) $(((SECONDS - ${began:-0}) % 60)) "$*" >&2; }
@@ -31,8 +44,7 @@ tell_maven() { # reads Maven's log as it comes
 }
 
 run_maven() { # ARGUMENT…
-  # With this collector, Maven 3.9 fetches several poms at once. A first build waits for about a thousand.
-  (cd "$home" && mvn -B -Dstyle.color=never -Daether.dependencyCollector.impl=bf -Daether.connector.resumeDownloads=false "$@") 2>&1 </dev/null |
+  (cd "$home" && mvn -B -Dstyle.color=never -Daether.connector.resumeDownloads=false "$@") 2>&1 </dev/null |
     tee -a "$build_log" | tell_maven
   [ "${PIPESTATUS[0]}" != 0 ] || return 0
   { grep -aE '^\[(ERROR|WARNING)\] .*\.java|^\[ERROR\] ' "$build_log" || tail "$build_log"; } | head -n 30 >&2

@@ -3,7 +3,8 @@
 # shellcheck shell=bash
 
 declined=${home:?}/.shoal/declined # The optional tools that the user has said no to, one a line.
-zig_version=0.17.0
+maven_version=3.10.3
+zig_version=0.17.1
 
 is_windows() { [[ $OSTYPE = msys* || $OSTYPE = cygwin* ]]; }
 
@@ -19,8 +20,7 @@ find_installed() { # puts the folders into the PATH that the managers install to
 has_tool() {
   case $1 in
     jdk) find_jdk javac ;;
-    maven) command -v mvn >/dev/null && ! compgen -G "$(dirname "$(readlink -f "$(command -v mvn)")")/../lib/maven-core-3.[0-7].*" >/dev/null &&
-      { [ "$(command -v mvn)" != /usr/bin/mvn ] || ! compgen -G '/usr/share/maven-repo/org/apache/maven/maven-core/3.[0-7].*' >/dev/null; } ;;
+    maven) command -v mvn >/dev/null ;;
     # A compiler may lack the C library's headers, and macOS has a cc that only offers to install one. On Windows only zig's will do.
     cc) if is_windows; then has_tool zig; else "${CC:-cc}" -E -x c - <<<'#include <string.h>' >/dev/null 2>&1; fi ;;
     pip) python3 -m pip --version >/dev/null 2>&1 ;;
@@ -40,7 +40,7 @@ names() { # TOOL…: as in "JDK 25, Maven and npm"
   while [ $# -gt 0 ]; do
     case $1 in
       jdk) printf 'JDK 25' ;;
-      maven) printf 'Maven 3.8+' ;;
+      maven) printf Maven ;;
       cc) printf 'a C compiler' ;;
       *) printf %s "$1" ;;
     esac
@@ -52,7 +52,7 @@ names() { # TOOL…: as in "JDK 25, Maven and npm"
 way_to() { # TOOL: where no package manager has it
   case $1:$OSTYPE in
     jdk:*) echo "Get JDK 25 from https://adoptium.net, or set JAVA_HOME to one." ;;
-    maven:*) echo "Get Maven from https://maven.apache.org, and put its mvn into the PATH." ;;
+    maven:*) echo "Get Maven 3.10 from https://maven.apache.org, and put its mvn into the PATH." ;;
     cc:darwin*) echo "Get a C compiler with: xcode-select --install" ;;
     zig:* | cc:msys* | cc:cygwin*) echo "Get zig from https://ziglang.org/download, and put it into the PATH." ;;
     pip:*) echo "Get pip for Python 3, or else zig from https://ziglang.org/download." ;;
@@ -62,11 +62,7 @@ way_to() { # TOOL: where no package manager has it
   esac
 }
 
-apt_has() { # PACKAGE [LEAST_VERSION]
-  local version
-  version=$(LC_ALL=C apt-cache policy "$1" 2>/dev/null | sed -n 's/^ *Candidate: \([0-9]\)/\1/p')
-  [ -n "$version" ] && { [ $# = 1 ] || dpkg --compare-versions "$version" ge "$2"; }
-}
+apt_has() { LC_ALL=C apt-cache policy "$1" 2>/dev/null | grep -q '^ *Candidate: [0-9]'; } # PACKAGE
 
 # A new system has no lists of packages before its first update, which needs root.
 apt_has_lists() { LC_ALL=C apt-cache policy 2>/dev/null | grep -q ' Packages$'; }
@@ -80,7 +76,7 @@ packages_of() { # MANAGER TOOL: fails if that manager lacks the tool
         apt_has temurin-25-jdk && echo temurin-25-jdk
       fi
       ;;
-    apt-get:maven) { apt_has maven 3.8 || ! apt_has_lists; } && echo maven ;;
+    apt-get:maven) { apt_has maven || ! apt_has_lists; } && echo maven ;;
     apt-get:cc) echo gcc libc6-dev ;;
     apt-get:xz) echo xz-utils ;;
     apt-get:pip) echo python3-pip ;;

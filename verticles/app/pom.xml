@@ -107,19 +107,6 @@
       <artifactId>langchain4j-open-ai</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- The two clients need it. Its exclusions leave the choice of Jackson 2's core to Vert.x. -->
-    <dependency>
-      <groupId>com.fasterxml.jackson.core</groupId>
-      <artifactId>jackson-databind</artifactId>
-      <version>${jackson2.version}</version>
-      <scope>test</scope>
-      <exclusions>
-        <exclusion>
-          <groupId>com.fasterxml.jackson.core</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
     <dependency>
       <groupId>com.google.zxing</groupId>
       <artifactId>core</artifactId>

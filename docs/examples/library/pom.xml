@@ -25,16 +25,10 @@
 
   <build>
     <plugins>
-      <!-- Maven 3.8's default version ignores maven.compiler.release. -->
-      <plugin>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.1</version>
-      </plugin>
-      <!-- Later versions need Maven 3.9. -->
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
-        <version>3.6.4</version>
+        <version>3.8.0</version>
         <configuration>
           <executable>${java.home}/bin/java</executable>
           <arguments>

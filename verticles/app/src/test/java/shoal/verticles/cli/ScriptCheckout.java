@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 /** A checkout with the real scripts and no sources. Its PATH has the shell's usual programs, and stand-ins for the tools of the build. */
 final class ScriptCheckout {
     private static final String USUAL =
-            "awk bash cat chmod cp cut dirname env git grep head locale mkdir nice readlink rm rmdir script sed sh sleep sort tail tee touch find";
+            "awk bash cat chmod cp cut dirname env git grep head locale mkdir mv nice readlink rm rmdir script sed sh sleep sort tail tee touch find";
 
     /** There is no HOME, as in a service. */
     final Map<String, String> variables = new HashMap<>();

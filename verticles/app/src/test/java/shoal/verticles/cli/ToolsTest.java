@@ -129,6 +129,28 @@ final class ToolsTest {
     }
 
     @Test
+    void anOlderMavenFetchesTheNewOneOnceAndBuildsNothing() throws Exception {
+        checkout.program("new/apache-maven/bin/mvn", "echo new >>calls");
+        checkout.program("bin/mvn", """
+                case $* in
+                  *--version) echo 'Apache Maven 3.9.9' ;;
+                  *apache-maven:*) version=${*}; version=${version#*apache-maven:}; echo fetched >>calls
+                    mkdir -p .shoal/unpacked; cp -R new/apache-maven ".shoal/unpacked/apache-maven-${version%%:*}" ;;
+                  *) echo old >>calls ;;
+                esac""");
+        checkout.shoal("build", 0);
+        checkout.shoal("build", 0);
+        assertEquals(List.of("fetched", "new", "new", "new", "new"), calls());
+    }
+
+    @Test
+    void aMavenThatCannotBeFetchedIsNamedWithTheWay() throws Exception {
+        checkout.program("bin/mvn", "echo 'Apache Maven 3.8.7'; exit 1");
+        String said = checkout.shoal("build", 1);
+        assertTrue(said.contains("could not fetch Maven") && said.contains("maven.apache.org"), said);
+    }
+
+    @Test
     void withoutAManagerItNamesTheWay() throws Exception {
         String said = checkout.shoal("build", 1);
         assertTrue(said.contains("maven.apache.org") && said.contains("nodejs.org"), said);
