@@ -60,8 +60,10 @@ case $machine in
 esac
 target=$out/$os-$arch/$library
 
+standard=gnu23 # Before GCC 14 and Clang 18, as in Debian 12's cross compiler, C23 had its draft's name.
+compile -std=$standard -E -x c /dev/null >/dev/null 2>&1 || standard=gnu2x
 # No contraction: a product and a sum are one rounding only where the source says fma.
-flags="-std=gnu11 ${OPTIMISE:--O3} -fPIC -fvisibility=hidden -ffp-contract=off -fno-math-errno -Wall -Wextra -Werror=implicit-function-declaration"
+flags="-std=$standard ${OPTIMISE:--O3} -fPIC -fvisibility=hidden -ffp-contract=off -fno-math-errno -Wall -Wextra -Werror=implicit-function-declaration"
 stamp=$(cat "$here"/*.c "$here"/*.h "$here"/*.sh "$here"/../kernels/codebooks.h | cksum; version 2>/dev/null | head -n 1)
 if [ "$(cat "$work/stamp" 2>/dev/null)" != "$stamp" ]; then
   # Libraries of older sources must not reach the jar.

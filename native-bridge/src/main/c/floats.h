@@ -145,7 +145,7 @@ INLINE void multiply_floats_band(int type, int together, int count, const uint8_
 }
 
 INLINE void multiply_floats(int type, const uint8_t *w, int rows, int columns, const float *x, int tokens, float *out, int out_stride,
-                            __attribute__((unused)) void *scratch) {
+                            [[maybe_unused]] void *scratch) {
     size_t row_bytes = (size_t)columns * float_bytes(type);
     int first = 0;
 #ifdef FLOAT_PANELS

@@ -41,7 +41,7 @@ public final class CudaStandIn {
         try {
             code = new ProcessBuilder(
                             "c++",
-                            "-std=c++17",
+                            "-std=c++23",
                             "-shared",
                             "-fPIC",
                             "-o",
