@@ -35,7 +35,7 @@ jobs:
         command: ${{ fromJSON(needs.groups.outputs.commands) }}
     runs-on: ubuntu-24.04
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init # The tests make network namespaces and mounts.
     env:
       SHOAL_INSTALL: "yes"
@@ -49,6 +49,7 @@ jobs:
         with:
           distribution: temurin
           java-version: "25"
+      - uses: actions/setup-python@v6 # It reads .python-version.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -24,7 +24,7 @@ public final class SeedsCommand extends PartsCommand {
     @Option(
             names = "--node",
             paramLabel = "PROGRAM",
-            description = "Node 22 or later, for the tabs. Default: ${DEFAULT-VALUE}.")
+            description = "Node 26 or later, for the tabs. Default: ${DEFAULT-VALUE}.")
     private String node = "node";
 
     @Override

@@ -19,7 +19,7 @@ import tools.jackson.databind.JsonNode;
 @Command(
         name = "browser",
         description =
-                "A file from a node to a tab and from tab to tab, beside webtorrent. It needs Linux, Chromium and Node 22.")
+                "A file from a node to a tab and from tab to tab, beside webtorrent. It needs Linux, Chromium and Node 26.")
 public final class BrowserCommand extends BenchCommand {
     private static final double AIM = 1.5;
     private static final double FIRST_BYTE_SECONDS = 2;
@@ -35,7 +35,7 @@ public final class BrowserCommand extends BenchCommand {
             description = "Transfers of each side after one to warm up. Default: ${DEFAULT-VALUE}.")
     private int rounds = 5;
 
-    @Option(names = "--node", paramLabel = "PROGRAM", description = "Node 22 or later. Default: ${DEFAULT-VALUE}.")
+    @Option(names = "--node", paramLabel = "PROGRAM", description = "Node 26 or later. Default: ${DEFAULT-VALUE}.")
     private String node = "node";
 
     @Override

@@ -57,7 +57,7 @@ public final class TabScript {
             lines.lines().map(JsonMapper.shared()::readTree).forEach(reader);
             if (process.waitFor() != 0) {
                 throw new IOException(
-                        "the tabs failed, as told above. Name Node 22 with --node, and Chromium with SHOAL_CHROMIUM.");
+                        "the tabs failed, as told above. Name Node 26 with --node, and Chromium with SHOAL_CHROMIUM.");
             }
         } finally {
             process.destroyForcibly();

@@ -30,7 +30,7 @@ public final class BrowserPrograms {
     /** Installs the packages of {@link #SOURCES}, and returns the Node that runs them. */
     public static String node() throws IOException, InterruptedException {
         ClientPrograms.installNpm(SOURCES);
-        return ClientPrograms.node22().toString();
+        return "node";
     }
 
     /** Wraps a command so that it runs in a network of its own, which has the address 10.88.0.1 and no way out. */

@@ -10,16 +10,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Installs the pinned clients of src/test/clients, and runs them with a clean environment. */
 public final class ClientPrograms {
     static final Path SOURCES = Checkout.REPOSITORY.resolve("verticles/app/src/test/clients");
 
-    private static final String OLLAMA_MODULE = "github.com/ollama/ollama@v0.40.4";
+    private static final String OLLAMA_MODULE = "github.com/ollama/ollama@v0.40.26";
     private static final Duration BOUND = Duration.ofMinutes(10);
 
     private ClientPrograms() {}
@@ -31,21 +29,11 @@ public final class ClientPrograms {
                         folder.resolve("node_modules"),
                         "npm",
                         "install",
+                        "--engine-strict",
                         "--no-save",
                         "--no-audit",
                         "--no-fund")
                 .resolve(".bin");
-    }
-
-    /** Node 22 or later: the one of .ci/install.sh, or else that in the PATH. */
-    static Path node22() throws IOException, InterruptedException {
-        Path installed = BrowserPrograms.installedByCi("node-22.22.3/bin/node");
-        Path node = Files.isExecutable(installed) ? installed : Path.of("node");
-        assumeTrue(
-                BrowserPrograms.succeeds(
-                        List.of(node.toString(), "-e", "process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)")),
-                "this needs Node 22; install it, or run .ci/install.sh node22");
-        return node;
     }
 
     /** Installs the coding agents, and returns this one's executable. */
@@ -53,15 +41,8 @@ public final class ClientPrograms {
         return installNpm(SOURCES.resolve("agents")).resolve(name);
     }
 
-    /** A PATH with the agent, and with the Node that it needs. */
     static String pathWithAgent(String name) throws IOException, InterruptedException {
-        return Stream.of(
-                        agent(name).getParent(),
-                        name.matches("qwen|pi") ? node22().getParent() : null,
-                        System.getenv("PATH"))
-                .filter(Objects::nonNull)
-                .map(String::valueOf)
-                .collect(Collectors.joining(File.pathSeparator));
+        return agent(name).getParent() + File.pathSeparator + System.getenv("PATH");
     }
 
     /** Returns the folder for PYTHONPATH. Only the modules that a test imports get compiled, which saves most of the time. */
