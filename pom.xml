@@ -84,7 +84,7 @@
     <qrcodegen.version>1.8.0</qrcodegen.version>
     <slf4j.version>2.0.20</slf4j.version>
     <spring-ai.version>2.1.1</spring-ai.version>
-    <vertx.version>5.2.5</vertx.version>
+    <vertx.version>5.2.4</vertx.version>
     <webrtc-java.version>0.14.0</webrtc-java.version>
     <zxing.version>3.6.0</zxing.version>
 
