@@ -6,6 +6,7 @@
 # shellcheck source=config/build/kernels.sh
 . "$home/config/build/kernels.sh"
 build_log=$home/target/build.log
+maven_version=3.10.3
 
 need_maven() { # [TOOL…]: further ones
   need_tools jdk maven "$@"

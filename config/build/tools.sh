@@ -3,7 +3,6 @@
 # shellcheck shell=bash
 
 declined=${home:?}/.shoal/declined # The optional tools that the user has said no to, one a line.
-maven_version=3.10.3
 zig_version=0.17.1
 
 is_windows() { [[ $OSTYPE = msys* || $OSTYPE = cygwin* ]]; }
