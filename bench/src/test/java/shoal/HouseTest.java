@@ -61,6 +61,18 @@ class HouseTest {
     /** Package (without {@code shoal.}) → packages it may use beside its own, in the order of packages.txt. */
     private static final Map<String, List<String>> ARROWS = readArrows();
 
+    /** What starts a machine, a role or a tracker, and the arguments of that. */
+    private static final Set<String> STARTS = Set.of(
+            "DownloadingModel",
+            "InvitedMembership",
+            "LocalSwarm",
+            "Machine",
+            "Membership",
+            "OwnTracker",
+            "OwnerMembership",
+            "PortRequest",
+            "RoleMembership");
+
     private static JavaClasses house;
 
     private static Map<String, List<String>> readArrows() {
@@ -104,6 +116,11 @@ class HouseTest {
                         "verticles.launcher",
                         "verticles.machine",
                         "bench"),
+                never(
+                        "commands see only the machine's start, client, settings and service",
+                        "shoal\\.(verticles\\.cli(\\..*)?|codec\\..*)",
+                        name -> name.matches("shoal\\.verticles\\.(machine|launcher)\\.[A-Z].*")
+                                && !STARTS.contains(name.replaceAll(".*\\.|\\$.*", ""))),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
                 alone(
                         "Netty",

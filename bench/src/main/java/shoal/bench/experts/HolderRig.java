@@ -54,9 +54,9 @@ import shoal.verticles.identity.Identity;
 import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.launcher.LocalSwarm;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.launcher.PidFile;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.service.PidFile;
 
 /** A node in a process of its own that holds a mixture whole on its disk and a share of it in memory, and a client of it in this one. */
 final class HolderRig implements AutoCloseable {

@@ -10,6 +10,7 @@ import shoal.verticles.bus.CommandBus;
 public final class TrespasserManager {
     CommandBus crossing;
     shoal.verticles.launcher.Machine.Running machine;
+    shoal.verticles.launcher.Part part;
     org.bouncycastle.cert.X509CertificateHolder certificate;
     io.netty.buffer.ByteBuf netty;
     io.netty.channel.Channel channel;

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Run;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 
 /**
  * Runs each command as a process, on this machine's loopback.

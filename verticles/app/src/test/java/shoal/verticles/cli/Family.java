@@ -31,7 +31,7 @@ import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Run;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;

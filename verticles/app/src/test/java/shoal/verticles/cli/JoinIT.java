@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lab.Run;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;

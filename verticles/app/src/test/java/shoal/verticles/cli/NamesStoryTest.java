@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.json.JsonMapper;

@@ -33,6 +33,7 @@ import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.pieces.CapturedLog;
+import shoal.verticles.service.PidFile;
 import shoal.verticles.store.ModelSplitter;
 
 /** The three roles in this process, with room for one request and no queue. */

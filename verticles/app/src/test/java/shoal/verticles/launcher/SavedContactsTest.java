@@ -23,6 +23,7 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.ShippedProfile;
 import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.service.PidFile;
 
 /** A rendezvous and two nodes in this process. The rendezvous ends, and one node starts again on another port. */
 @Timeout(180)

@@ -50,6 +50,7 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.pieces.CapturedLog;
+import shoal.verticles.service.PidFile;
 import tools.jackson.databind.node.JsonNodeFactory;
 
 /** A rendezvous, nodes and a coordinator in this process, with the shipped profiles, over the bundled model as one unsplit file. */

@@ -30,9 +30,9 @@ import shoal.codec.wire.Right;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.dht.SampleContacts;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.machine.RoleStoreMigration;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.RoleStoreMigration;
 import shoal.verticles.membership.SwarmStore;
 import tools.jackson.databind.json.JsonMapper;
 

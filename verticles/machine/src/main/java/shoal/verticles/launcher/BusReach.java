@@ -31,7 +31,7 @@ import shoal.verticles.peer.PeerNetwork;
  * command. So members ask each other over QUIC to dial back. If that fails they send envelopes by QUIC, or warn where one of
  * them is too old for that. One event loop.
  */
-final class BusReach extends VerticleBase {
+public final class BusReach extends VerticleBase {
     static final Duration DIAL_TIMEOUT = Duration.ofSeconds(4);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(15);
     private static final Logger LOG = LoggerFactory.getLogger(BusReach.class);
@@ -128,19 +128,19 @@ final class BusReach extends VerticleBase {
         return peer.role().text() + " " + peer.id().toShortHex();
     }
 
-    static String remedy(String where) {
+    public static String remedy(String where) {
         return "Set cluster.busPort " + where
                 + " and open that port, or correct cluster.host; behind a router, forward the port and pass --advertise-addr.";
     }
 
     /** Fails if the peer is of a version that does not dial back. */
-    static Future<Frame.DialedBack> askToDial(PeerConnection peer, Endpoint address) {
+    public static Future<Frame.DialedBack> askToDial(PeerConnection peer, Endpoint address) {
         return peer.ask(StreamKind.REACH, new Frame.DialBack(address), ASK_TIMEOUT)
                 .map(Frame.DialedBack.class::cast);
     }
 
     /** Opens a connection and closes it. Completes with the cause of a failure, or with an empty text. */
-    static Future<String> dial(Vertx vertx, Endpoint address) {
+    public static Future<String> dial(Vertx vertx, Endpoint address) {
         NetClient client =
                 vertx.createNetClient(new NetClientOptions().setConnectTimeout((int) DIAL_TIMEOUT.toMillis()));
         return client.connect(address.port(), address.host())

@@ -9,6 +9,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ModelOrigin;
+import shoal.verticles.machine.settings.TemplateFile;
 
 /**
  * What a coordinator is to serve.

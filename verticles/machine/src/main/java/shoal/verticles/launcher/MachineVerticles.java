@@ -31,6 +31,7 @@ import shoal.verticles.holders.HoldersVerticle;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.link.LinkVerticle;
+import shoal.verticles.machine.settings.ApiKey;
 import shoal.verticles.membership.GossipTargets;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerAuthorizer;

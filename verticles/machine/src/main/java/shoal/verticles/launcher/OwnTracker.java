@@ -23,6 +23,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.ServerKeys;
+import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 import shoal.verticles.store.TorrentMetadataCache;

@@ -21,6 +21,7 @@ import shoal.verticles.bus.QuicCommandTransport;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
+import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.quic.ElasticWorkers;
 import shoal.verticles.quic.QuicEndpoint;
 

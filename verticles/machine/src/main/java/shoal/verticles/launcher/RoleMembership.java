@@ -17,6 +17,7 @@ import shoal.verticles.dht.SavedRoutingTable;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.identity.ServerKeys;
+import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.store.ModelFileStore;
 

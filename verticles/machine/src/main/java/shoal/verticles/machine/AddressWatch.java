@@ -8,7 +8,8 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.verticles.config.Profile;
-import shoal.verticles.launcher.OwnAddresses;
+import shoal.verticles.machine.settings.MachineSettings;
+import shoal.verticles.machine.settings.OwnAddresses;
 
 /** Follows this machine's address in its local network, on a thread of its own. Java hears of no change, so it looks at intervals. */
 final class AddressWatch implements AutoCloseable {

@@ -29,6 +29,9 @@ import shoal.verticles.gpu.GpuAdminHandler;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.install.ProgramDistributor;
 import shoal.verticles.launcher.Machine;
+import shoal.verticles.machine.client.RecordReplies;
+import shoal.verticles.machine.settings.EnvironmentSettings;
+import shoal.verticles.machine.settings.SettingScope;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.CacheClearing;
 import shoal.verticles.membership.LocalSwarmRecords;
@@ -129,7 +132,7 @@ final class AdminHandler extends VerticleBase {
             case Order.Dismiss(String member) -> named(() -> new Administrator(book).dismiss(member));
             case Order.Leave() -> leave().map(Reply.Left::new);
             case Order.Drain step -> drain.carryOut(step);
-            case Order.People() -> Future.succeededFuture(PeopleAdminHandler.list(book.people()));
+            case Order.People() -> Future.succeededFuture(RecordReplies.people(book.people()));
             case Order.AddPerson add ->
                 view.page() == null && book.isAdministrator()
                         ? Future.failedFuture(

@@ -16,6 +16,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.RequestIntakeMode;
 import shoal.verticles.launcher.Machine;
+import shoal.verticles.machine.client.DrainWait;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;

@@ -15,6 +15,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileDraft;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.Machine;
+import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
 
 /** The machine of {@code shoal join}, which coordinates for as long as the roster lets it take over. */

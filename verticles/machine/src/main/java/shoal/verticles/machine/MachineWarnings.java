@@ -14,6 +14,7 @@ import shoal.verticles.gpu.GpuState;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.WslNat;
 import shoal.verticles.launcher.Machine;
+import shoal.verticles.machine.client.HomeNetwork;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
@@ -102,7 +103,7 @@ final class MachineWarnings {
                         () -> {
                             var texts = new ArrayList<String>();
                             if (!machine.profile().quic().isLoopback()) {
-                                barriers(WslNat.isHere(), isRefused.getAsBoolean())
+                                HomeNetwork.barriers(WslNat.isHere(), isRefused.getAsBoolean())
                                         .forEach(texts::add);
                                 SocketBuffers.cap().ifPresent(texts::add);
                             }
@@ -116,12 +117,5 @@ final class MachineWarnings {
                             return new Reply.Warnings(texts);
                         },
                         false);
-    }
-
-    static Stream<String> barriers(boolean isBehindWsl, boolean isRefused) {
-        return Stream.concat(
-                Stream.of(WslNat.CAUSE + ". " + WslNat.REMEDY).filter(_ -> isBehindWsl),
-                Stream.of(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY)
-                        .filter(_ -> isRefused));
     }
 }

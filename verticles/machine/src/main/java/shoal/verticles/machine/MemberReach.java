@@ -17,6 +17,8 @@ import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Member;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.machine.client.HomeNetwork;
+import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;

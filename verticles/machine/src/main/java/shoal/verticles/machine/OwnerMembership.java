@@ -28,6 +28,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.OwnTracker;
 import shoal.verticles.link.LinkVerticle;
+import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerNetwork;

@@ -20,6 +20,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.member.Roster;
 import shoal.codec.models.SwarmModel;
+import shoal.codec.residency.ModelState;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
@@ -39,15 +40,20 @@ import shoal.verticles.inferencestage.NodeMemoryBudget;
 import shoal.verticles.launcher.CoordinatorConfig;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.launcher.Membership;
-import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.launcher.Part;
+import shoal.verticles.machine.settings.MachineSettings;
+import shoal.verticles.machine.settings.OwnAddresses;
+import shoal.verticles.machine.settings.SettingScope;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.MembershipVerticle;
 import shoal.verticles.models.ModelStorageVerticle;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.Reply;
 import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.service.UpgradeNote;
 import shoal.verticles.store.ModelFileStore;
 
 /** What the machines of {@code up} and {@code join} have in common: a roster decides their parts, their relays and their coordinators. */
@@ -351,7 +357,22 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         return Objects.requireNonNull(machine, "there is no machine yet");
     }
 
-    public SwarmView view() {
+    /** Where the page is served. It blocks. */
+    public Reply.Pages pages() {
+        return view().await(view().pages());
+    }
+
+    /** What each model's coordinator reports. It blocks. */
+    public List<ModelStatus> models() {
+        return view().await(view().clusterState(false).compose(view()::models));
+    }
+
+    /** The models that are meant to be in the swarm's memory now. It blocks. */
+    public List<ModelState> loads() {
+        return view().await(view().clusterState(false)).loads();
+    }
+
+    private SwarmView view() {
         return Objects.requireNonNull(view, "the machine has not started");
     }
 

@@ -4,6 +4,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 import shoal.codec.member.Charter;
 import shoal.verticles.config.Profile;
+import shoal.verticles.machine.settings.SettingScope;
 
 /** The coordinators' settings as the roster has them now, also where no coordinator runs. They are read anew only after a change. One thread. */
 final class SwarmSettings implements Supplier<Profile.Coordinator> {

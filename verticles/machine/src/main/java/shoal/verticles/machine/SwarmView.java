@@ -4,12 +4,9 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.List;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.Member;
-import shoal.codec.member.Roster;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.SwarmPicture;
@@ -20,6 +17,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.config.Profile;
 import shoal.verticles.launcher.Machine;
+import shoal.verticles.machine.client.RecordReplies;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Reply;
@@ -29,7 +27,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** What one machine can tell about its swarm, for {@code shoal status}. */
-public final class SwarmView {
+final class SwarmView {
     private final PeerNetwork peers;
     private final LocalSwarmRecords book;
     private final String software;
@@ -57,7 +55,7 @@ public final class SwarmView {
     }
 
     /** Where the page is served. Any thread may call it. */
-    public Future<Reply.Pages> pages() {
+    Future<Reply.Pages> pages() {
         return page == null
                 ? Future.succeededFuture(new Reply.Pages(null, null, null, null, null))
                 : onLoop(() -> bus.ask(BusAddresses.ENTRANCE, false)).map(entrance -> {
@@ -70,44 +68,6 @@ public final class SwarmView {
                             entrance.secure(),
                             entrance.trouble() == null && isShut ? entrance.whyLocal() : entrance.trouble());
                 });
-    }
-
-    /** The roster alone, which a machine knows also while nothing runs. */
-    public static Reply.Roster roster(LocalSwarmRecords book, String software) {
-        return roster(book, member -> row(book, software, member, null, null));
-    }
-
-    private static Reply.Roster roster(LocalSwarmRecords book, Function<Member, Reply.Member> row) {
-        Roster roster = book.roster();
-        return new Reply.Roster(
-                roster.charter().name(),
-                roster.charter().isPrivate(),
-                book.name(),
-                roster.members().stream().map(row).toList());
-    }
-
-    private static Reply.Member row(
-            LocalSwarmRecords book,
-            String software,
-            Member member,
-            @Nullable Boolean isOn,
-            @Nullable PeerConnection link) {
-        boolean isOwner =
-                book.administration().hasOwner() && member.equals(book.roster().owner());
-        String right =
-                member.right() == Right.COORDINATE ? "standby" : member.right().text();
-        return new Reply.Member(
-                member.name(),
-                member.id().toHex(),
-                book.administration().administrators().contains(member),
-                member.id().equals(book.machine())
-                        ? software.replaceFirst("^shoal ", "")
-                        : book.versions().of(member.id()),
-                book.toUpgrade().contains(member),
-                isOwner ? "owner" : right,
-                isOn,
-                link == null ? null : link.way().toString(),
-                link == null ? null : link.way().why());
     }
 
     /** Returns the roster, which members are online, and what they have. Any thread may call it. */
@@ -127,14 +87,15 @@ public final class SwarmView {
 
     private Future<Reply.Roster> members(SwarmPicture swarm) {
         return peers.connected()
-                .map(connected -> roster(book, member -> {
+                .map(connected -> RecordReplies.roster(book, member -> {
                     NodeId id = member.id();
                     boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;
                     PeerConnection link = connected.stream()
                             .filter(peer -> peer.id().equals(id) && peer.role() != Role.CLIENT)
                             .findFirst()
                             .orElse(null);
-                    return row(book, software, member, isOn, isOn && !id.equals(book.machine()) ? link : null);
+                    return RecordReplies.row(
+                            book, software, member, isOn, isOn && !id.equals(book.machine()) ? link : null);
                 }));
     }
 
@@ -165,7 +126,7 @@ public final class SwarmView {
     }
 
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
-    public Future<List<ModelStatus>> models(SwarmPicture swarm) {
+    Future<List<ModelStatus>> models(SwarmPicture swarm) {
         return answers(swarm).map(ModelStatus::read);
     }
 
@@ -177,7 +138,7 @@ public final class SwarmView {
     }
 
     /** As {@link CommandBus#clusterState}, on any thread. */
-    public Future<SwarmPicture> clusterState(boolean confirmed) {
+    Future<SwarmPicture> clusterState(boolean confirmed) {
         return onLoop(() -> bus.clusterState(confirmed));
     }
 
@@ -208,7 +169,7 @@ public final class SwarmView {
     }
 
     /** As {@link CommandBus#await}. */
-    public <T> T await(Future<T> future) {
+    <T> T await(Future<T> future) {
         return bus.await(future);
     }
 }

@@ -13,7 +13,7 @@ import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.disk.AtomicFile;
-import shoal.verticles.launcher.OwnAddresses;
+import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.store.StoredFile;
 
 /** The magnet links that {@code shoal seed} prints, and the .torrent files that it writes. Blocking. */

@@ -16,7 +16,7 @@ import shoal.verticles.forecast.ModelRequirements;
 import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.inferencestage.SpeedProbe;
 import shoal.verticles.inferencestage.StageRegistry;
-import shoal.verticles.machine.SavedSettings;
+import shoal.verticles.machine.settings.SavedSettings;
 
 /** Finds the machines that a command predicts for: the members of the swarm that runs here, or else this machine alone. */
 public final class Capacities {

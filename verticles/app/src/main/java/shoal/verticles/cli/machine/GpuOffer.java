@@ -10,10 +10,10 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.gpu.GgmlInstaller;
 import shoal.verticles.gpu.GgmlUpgrade;
 import shoal.verticles.gpu.GpuState;
-import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.EnvironmentSettings;
-import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.SavedSettings;
+import shoal.verticles.machine.client.AdminClient;
+import shoal.verticles.machine.settings.EnvironmentSettings;
+import shoal.verticles.machine.settings.MachineSettings;
+import shoal.verticles.machine.settings.SavedSettings;
 import shoal.verticles.order.Order;
 
 /** Offers in a terminal to install ggml for a GPU that is idle without it. */

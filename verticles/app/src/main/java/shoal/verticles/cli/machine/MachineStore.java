@@ -13,12 +13,12 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.UpgradeNote;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
+import shoal.verticles.service.UpgradeNote;
 
 /**
  * The store of this machine's swarm. {@code --store} and SHOAL_STORE may name that folder, or the one that has it as {@code up} or {@code join}.

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
-import shoal.verticles.machine.EnvironmentSettings;
+import shoal.verticles.machine.settings.EnvironmentSettings;
 import shoal.verticles.order.Order;
 import shoal.verticles.web.BearerTokens;
 

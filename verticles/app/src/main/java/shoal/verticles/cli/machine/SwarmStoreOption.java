@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.UpgradeNote;
+import shoal.verticles.machine.client.AdminClient;
+import shoal.verticles.service.UpgradeNote;
 
 /** Names the swarm that a command is about. */
 public final class SwarmStoreOption {

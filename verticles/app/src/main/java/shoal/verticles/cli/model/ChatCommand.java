@@ -44,7 +44,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelfileCodec;
-import shoal.verticles.launcher.TemplateFile;
+import shoal.verticles.machine.settings.TemplateFile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;

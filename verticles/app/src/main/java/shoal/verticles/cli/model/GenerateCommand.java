@@ -44,7 +44,7 @@ import shoal.verticles.client.GenerateClient;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.launcher.TemplateFile;
+import shoal.verticles.machine.settings.TemplateFile;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;

@@ -18,9 +18,9 @@ import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.PidFile;
 import shoal.verticles.prefix.DiskPrefixSource;
 import shoal.verticles.prefix.RemotePrefillClient;
+import shoal.verticles.service.PidFile;
 
 /** The options that load a prompt's prefix from a file or a peer, instead of prefilling it here. */
 final class PrefixOptions {

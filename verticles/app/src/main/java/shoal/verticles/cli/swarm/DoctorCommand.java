@@ -59,13 +59,13 @@ import shoal.verticles.forecast.SwarmCapacity;
 import shoal.verticles.inferencestage.StageRegistry;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.WslNat;
-import shoal.verticles.launcher.JoinCheck;
-import shoal.verticles.launcher.OwnAddresses;
-import shoal.verticles.launcher.PidFile;
-import shoal.verticles.launcher.RouterCheck;
+import shoal.verticles.machine.client.JoinCheck;
+import shoal.verticles.machine.client.RouterCheck;
+import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.quic.NativeQuic;
 import shoal.verticles.quic.SocketBuffers;
+import shoal.verticles.service.PidFile;
 import shoal.verticles.service.SystemService;
 import tools.jackson.databind.json.JsonMapper;
 

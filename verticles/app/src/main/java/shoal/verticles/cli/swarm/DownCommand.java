@@ -10,8 +10,8 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.DrainWait;
+import shoal.verticles.machine.client.AdminClient;
+import shoal.verticles.machine.client.DrainWait;
 import shoal.verticles.service.Restarts;
 
 /** Ends the machine, as Ctrl-C in its terminal would. */

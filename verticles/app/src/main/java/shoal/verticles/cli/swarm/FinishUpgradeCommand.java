@@ -18,10 +18,10 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.install.Installation;
 import shoal.verticles.install.ProgramFiles;
-import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.UpgradeNote;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.service.MachineLog;
 import shoal.verticles.service.OwnProgram;
+import shoal.verticles.service.UpgradeNote;
 
 /**
  * The part of {@code upgrade} that must not stop halfway: it ends the machine, starts the fetched version, and goes back if that fails. So it

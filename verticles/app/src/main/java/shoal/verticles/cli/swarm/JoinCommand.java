@@ -27,13 +27,13 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.launcher.Machine;
-import shoal.verticles.machine.AdminClient;
-import shoal.verticles.machine.HomeNetwork;
-import shoal.verticles.machine.InvitationRedemption;
 import shoal.verticles.machine.InvitedMembership;
-import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.RoleStoreMigration;
+import shoal.verticles.machine.client.AdminClient;
+import shoal.verticles.machine.client.HomeNetwork;
+import shoal.verticles.machine.client.InvitationRedemption;
+import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
+import shoal.verticles.membership.RoleStoreMigration;
 import shoal.verticles.models.SwarmSwitchMigration;
 import shoal.verticles.store.ModelSplitter;
 
@@ -251,7 +251,7 @@ public final class JoinCommand implements Callable<Integer> {
                         waitsFor.isEmpty()
                                 ? "ready, and this machine coordinates"
                                 : ErrorLine.printable(book.inventory().spell(waitsFor))));
-                console.begin(member.view().await(member.view().pages()));
+                console.begin(member.pages());
                 member.hasToldItsStart();
                 if (!member.follow()) {
                     throw new IOException(

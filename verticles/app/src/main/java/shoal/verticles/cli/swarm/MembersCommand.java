@@ -12,7 +12,7 @@ import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.SwarmView;
+import shoal.verticles.machine.client.RecordReplies;
 import shoal.verticles.models.ModelReplicationReport;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.Order;
@@ -40,7 +40,7 @@ public final class MembersCommand implements Callable<Integer> {
         MachineStore found = store.find();
         Reply.Status status = found.isRunning() ? found.give(new Order.Status()) : null;
         Reply.Roster roster =
-                status == null ? SwarmView.roster(found.book(), "shoal " + Version.number()) : status.roster();
+                status == null ? RecordReplies.roster(found.book(), "shoal " + Version.number()) : status.roster();
         List<ModelStatus> models = status == null ? List.of() : status.readModels();
         environment.println(
                 json

@@ -24,7 +24,6 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.machine.DownloadingModel;
 import shoal.verticles.machine.OwnerMembership;
-import shoal.verticles.machine.SwarmView;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.ModelStatus;
@@ -46,7 +45,6 @@ final class OwnerConsole implements AutoCloseable {
     private final Environment environment;
     private final OwnerMembership owner;
     private final LocalSwarmRecords book;
-    private final SwarmView view;
     private final ProgressDisplay out;
     private final boolean invites;
     private final Semaphore news = new Semaphore(0);
@@ -72,7 +70,6 @@ final class OwnerConsole implements AutoCloseable {
         this.owner = owner;
         this.book = book;
         this.invites = invites;
-        view = owner.view();
         roster = book.roster();
     }
 
@@ -119,7 +116,7 @@ final class OwnerConsole implements AutoCloseable {
         String router = defersRouter ? "" : owner.router(); // The invitation names the port that it opens.
         out.show("");
         hasStarted = true;
-        Reply.Pages pages = view.await(view.pages());
+        Reply.Pages pages = owner.pages();
         String page = pages.page();
         out.println("page and API  " + page + StatusText.forPeople(pages));
         if (!book.people().hasHadPeople()) {
@@ -195,7 +192,7 @@ final class OwnerConsole implements AutoCloseable {
         int ready = 0;
         boolean waitsForNodes = false;
         Set<String> kept = kept();
-        for (ModelStatus model : view.await(view.clusterState(false).compose(view::models))) {
+        for (ModelStatus model : owner.models()) {
             String name = model.model();
             if (!name.isEmpty() && !kept.contains(name)) {
                 continue;
@@ -223,9 +220,7 @@ final class OwnerConsole implements AutoCloseable {
 
     /** The models that {@code up} has named, as far as they are meant to be in memory now. The others come and go in silence. */
     private Set<String> kept() {
-        Set<String> loaded = view.await(view.clusterState(false)).loads().stream()
-                .map(ModelState::file)
-                .collect(Collectors.toSet());
+        Set<String> loaded = owner.loads().stream().map(ModelState::file).collect(Collectors.toSet());
         return book.models().all().stream()
                 .filter(SwarmModel::kept)
                 .map(SwarmModel::servedFile)

@@ -19,7 +19,7 @@ import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.PeopleAdminHandler;
+import shoal.verticles.machine.client.RecordReplies;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -111,7 +111,7 @@ public final class PeopleCommand implements Callable<Integer> {
             case LIST -> {
                 Reply.People all = machine.isRunning()
                         ? machine.give(new Order.People())
-                        : PeopleAdminHandler.list(machine.book().people());
+                        : RecordReplies.people(machine.book().people());
                 long now = machine.book().people().nowSeconds();
                 environment.println(
                         json

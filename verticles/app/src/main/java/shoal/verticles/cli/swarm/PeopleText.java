@@ -25,7 +25,7 @@ import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.order.Reply;
 
-/** Lays the answers of {@link PeopleAdminHandler} out for a terminal. */
+/** Lays the replies to {@code shoal people} out for a terminal. */
 final class PeopleText {
     private PeopleText() {}
 

@@ -19,7 +19,7 @@ import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.files.BundledModel;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 

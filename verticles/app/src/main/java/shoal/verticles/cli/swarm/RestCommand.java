@@ -26,9 +26,9 @@ import shoal.verticles.config.DefaultStore;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.launcher.PidFile;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
+import shoal.verticles.service.PidFile;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Pauses a node because the machine's owner needs it, or resumes it. */

@@ -10,9 +10,9 @@ import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.EnvironmentSettings;
-import shoal.verticles.machine.MachineSettings;
-import shoal.verticles.machine.SavedSettings;
+import shoal.verticles.machine.settings.EnvironmentSettings;
+import shoal.verticles.machine.settings.MachineSettings;
+import shoal.verticles.machine.settings.SavedSettings;
 
 /** Starts a machine in the background again, with the options of its last start. */
 @Command(

@@ -17,7 +17,7 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.EnvironmentSettings;
+import shoal.verticles.machine.settings.EnvironmentSettings;
 import shoal.verticles.service.SystemService;
 
 /** Has the operating system start this machine's swarm by itself. */

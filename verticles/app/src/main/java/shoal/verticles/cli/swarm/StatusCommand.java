@@ -12,7 +12,7 @@ import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;

@@ -35,7 +35,7 @@ import shoal.verticles.disk.FileLink;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.MovedFiles;
 import shoal.verticles.machine.DownloadingModel;
-import shoal.verticles.machine.MachineSettings;
+import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.models.DisplacedModels;

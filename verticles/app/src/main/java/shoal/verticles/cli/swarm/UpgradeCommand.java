@@ -24,7 +24,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
 import shoal.verticles.install.Installation;
 import shoal.verticles.install.ProgramFiles;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.OwnProgram;

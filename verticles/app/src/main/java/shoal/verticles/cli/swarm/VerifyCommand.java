@@ -28,7 +28,7 @@ import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.machine.AdminClient;
+import shoal.verticles.machine.client.AdminClient;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

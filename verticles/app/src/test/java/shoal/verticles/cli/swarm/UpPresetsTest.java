@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.TemplateFile;
+import shoal.verticles.machine.settings.TemplateFile;
 
 final class UpPresetsTest {
     @TempDir

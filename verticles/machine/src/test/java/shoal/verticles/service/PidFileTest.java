@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.service;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 

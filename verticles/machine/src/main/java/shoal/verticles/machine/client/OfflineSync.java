@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.client;
 
 import io.vertx.core.Context;
 import io.vertx.core.Future;

@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.settings;
 
 import java.util.HashMap;
 import java.util.Map;
@@ -75,7 +75,7 @@ public enum SettingScope {
     }
 
     /** The profile with a charter's keys. The owner may run a newer Shoal, so what this one does not know is passed over. */
-    static Profile apply(Charter charter, Profile own) {
+    public static Profile apply(Charter charter, Profile own) {
         Profile profile = own;
         for (Map.Entry<String, String> each : charter.settings().entrySet()) {
             if (isUsable(each.getKey(), each.getValue())) {

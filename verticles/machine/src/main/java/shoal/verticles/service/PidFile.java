@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.service;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,7 +29,7 @@ public record PidFile(
     private static final String NAME = "running.json";
     private static final long MAX_BYTES = 16 * 1024;
 
-    void write(Path store) throws IOException {
+    public void write(Path store) throws IOException {
         var fields = new LinkedHashMap<String, Object>();
         fields.put("pid", pid);
         fields.put("role", role);
@@ -38,7 +38,7 @@ public record PidFile(
         AtomicFile.write(store.resolve(NAME), JsonMapper.shared().writeValueAsString(fields));
     }
 
-    static void remove(Path store) throws IOException {
+    public static void remove(Path store) throws IOException {
         Files.deleteIfExists(store.resolve(NAME));
     }
 

@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.client;
 
 import java.io.IOException;
 import java.time.Duration;
@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 
-/** The waiting side of a {@link Drain}, in a command or in the machine that has got a signal. */
+/** The waiting side of a {@code Drain}, in a command or in the machine that has got a signal. */
 public final class DrainWait {
     /** A machine that hangs must still be ended. */
     public static final Duration ORDER_TIMEOUT = Duration.ofSeconds(10);

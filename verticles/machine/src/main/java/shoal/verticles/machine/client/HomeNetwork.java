@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.client;
 
 import java.io.IOException;
 import java.net.Inet4Address;
@@ -7,6 +7,7 @@ import java.net.NetworkInterface;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
@@ -15,7 +16,8 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.LocalNetworkPermission;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.lan.WslNat;
-import shoal.verticles.launcher.OwnAddresses;
+import shoal.verticles.machine.settings.MachineSettings;
+import shoal.verticles.machine.settings.OwnAddresses;
 
 /** What a machine finds in its home network. */
 public final class HomeNetwork {
@@ -31,7 +33,7 @@ public final class HomeNetwork {
 
     /**
      * Waits until the machine has the address that it is told to listen on, since a service may start before it has. One that listens on
-     * all starts at once, and its {@link AddressWatch} finds the network when that comes.
+     * all starts at once, and its {@code AddressWatch} finds the network when that comes.
      */
     public static void await(Environment environment, MachineSettings settings, Duration timeout)
             throws IOException, InterruptedException {
@@ -54,9 +56,17 @@ public final class HomeNetwork {
     /** Other machines would only seem to be off. */
     public static void tellIfBarred(Environment environment, MachineSettings settings) throws IOException {
         if (!settings.profile().quic().isLoopback()) {
-            MachineWarnings.barriers(WslNat.isHere(), LocalNetworkPermission.isRefused())
+            barriers(WslNat.isHere(), LocalNetworkPermission.isRefused())
                     .forEach(text -> environment.println("This machine: " + text));
         }
+    }
+
+    /** What the system puts between this machine and its network, each with its remedy. */
+    public static Stream<String> barriers(boolean isBehindWsl, boolean isRefused) {
+        return Stream.concat(
+                Stream.of(WslNat.CAUSE + ". " + WslNat.REMEDY).filter(_ -> isBehindWsl),
+                Stream.of(LocalNetworkPermission.REFUSED + ". " + LocalNetworkPermission.REMEDY)
+                        .filter(_ -> isRefused));
     }
 
     /** Listens for a few seconds. */
@@ -66,7 +76,7 @@ public final class HomeNetwork {
     }
 
     /** Where the local network has this owner's swarm now, which may not be where a code or a roster says. */
-    static List<Endpoint> find(MachineSettings settings, ByteBuffer ownerPrefix) {
+    public static List<Endpoint> find(MachineSettings settings, ByteBuffer ownerPrefix) {
         try {
             InetAddress own = own(settings);
             return own == null

@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.machine.settings;
 
 import java.io.IOException;
 import java.net.Inet4Address;
@@ -99,7 +99,7 @@ public final class OwnAddresses {
      * Whether this process takes part in the clustered bus. It does not where the bootstrap has none, or where a router hides it
      * and no setting says that the router forwards ports.
      */
-    boolean joinsBus(Frame.@Nullable Welcome welcome) throws IOException {
+    public boolean joinsBus(Frame.@Nullable Welcome welcome) throws IOException {
         if (!profile.cluster().eventBus()) {
             return false;
         }
@@ -117,7 +117,7 @@ public final class OwnAddresses {
     }
 
     /** The addresses to tell others where there is no bus, with port 0 for the bound one. */
-    List<Endpoint> withoutBus(Frame.@Nullable Welcome welcome) throws IOException {
+    public List<Endpoint> withoutBus(Frame.@Nullable Welcome welcome) throws IOException {
         return quic(InetAddress.getLoopbackAddress(), welcome);
     }
 
@@ -229,7 +229,7 @@ public final class OwnAddresses {
     }
 
     /** The address without its IPv6 zone, which means nothing on another machine. */
-    static String text(InetAddress address) {
+    public static String text(InetAddress address) {
         return address.getHostAddress().replaceFirst("%.*", "");
     }
 }

@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.membership;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -7,8 +7,6 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.membership.SwarmStore;
 
 /**
  * Migrates the store of a machine that had a key and a store for each role, as at 4afac4a9. The node's store stays as the machine's. Every

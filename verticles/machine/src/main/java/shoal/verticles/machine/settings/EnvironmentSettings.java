@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.settings;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

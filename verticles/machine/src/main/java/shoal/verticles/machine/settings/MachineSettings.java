@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.settings;
 
 import java.io.IOException;
 import java.net.DatagramSocket;
@@ -17,8 +17,6 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.ApiKey;
-import shoal.verticles.launcher.OwnAddresses;
 import shoal.verticles.membership.LocalSwarmRecords;
 import tools.jackson.databind.node.BooleanNode;
 
@@ -150,12 +148,12 @@ public record MachineSettings(
     }
 
     /** Invitations name this port, so it stays the same from start to start where it can. */
-    int ownersPort() throws IOException {
+    public int ownersPort() throws IOException {
         return freeFrom(profile().quic().port());
     }
 
     /** The port follows from the key: it survives a restart, and two members on one machine get different ones. */
-    int membersPort(NodeId machine) throws IOException {
+    public int membersPort(NodeId machine) throws IOException {
         int spread = machine.hash().byteAt(0) << 8 | machine.hash().byteAt(1);
         int chosen = profile().quic().port();
         return freeFrom(chosen == 0 ? 0 : FIRST_NODE_PORT + spread % NODE_PORTS);

@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.settings;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;

@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.machine.settings;
 
 import java.io.IOException;
 import java.nio.file.Files;

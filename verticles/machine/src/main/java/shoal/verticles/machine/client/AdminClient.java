@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.client;
 
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -11,13 +11,13 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.launcher.PidFile;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
+import shoal.verticles.service.PidFile;
 
 /** Gives an order to the {@code up} or {@code join} that has a store open. The machine's key proves that it comes from its user. */
 public final class AdminClient implements AutoCloseable {

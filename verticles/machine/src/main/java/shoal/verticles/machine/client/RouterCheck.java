@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.machine.client;
 
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -13,7 +13,7 @@ import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.launcher.JoinCheck.Finding;
+import shoal.verticles.machine.client.JoinCheck.Finding;
 import shoal.verticles.quic.NatProbeResult;
 import shoal.verticles.quic.QuicEndpoint;
 

@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.machine.client;
 
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -18,6 +18,8 @@ import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.launcher.BusReach;
+import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;

@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.client;
 
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -17,6 +17,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.peer.AddressScopes;

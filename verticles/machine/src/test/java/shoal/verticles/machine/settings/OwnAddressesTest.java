@@ -1,4 +1,4 @@
-package shoal.verticles.launcher;
+package shoal.verticles.machine.settings;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -21,7 +21,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.launcher.LocalNetwork.Link;
+import shoal.verticles.launcher.Machine;
+import shoal.verticles.machine.settings.LocalNetwork.Link;
 
 /** A machine with Docker's bridge, a VPN and a LAN, behind the router 203.0.113.9. */
 class OwnAddressesTest {

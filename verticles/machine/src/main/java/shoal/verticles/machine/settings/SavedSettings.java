@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.machine.settings;
 
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-package shoal.verticles.machine;
+package shoal.verticles.service;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -67,7 +67,7 @@ public record UpgradeNote(String version, long earlierPid, String startCommand) 
         return Files.exists(file(store));
     }
 
-    static void delete(Path store) throws IOException {
+    public static void delete(Path store) throws IOException {
         Files.deleteIfExists(file(store));
     }
 }
