@@ -44,7 +44,8 @@ lane() {
     nice -n "$niceness" mvn -B -ntp -Dstyle.color=never -Daether.connector.resumeDownloads=false \
       -Dsurefire.failIfNoSpecifiedTests=false -Dfailsafe.failIfNoSpecifiedTests=false "$@" 2>&1 |
       tee "$logs/$name.log" | meter "$group" >"$logs/$name.times" || verdict=FAILED
-    if grep -aq '^\[INFO\] BUILD FAILURE' "$logs/$name.log"; then verdict=FAILED; fi # --fail-never exits with 0.
+    # --fail-never exits with 0. Maven and Surefire each tell a failure, so a new wording of one hides none.
+    if grep -aqE '^\[[A-Z]+\] (BUILD FAILURE|Tests run:.*<<< )' "$logs/$name.log"; then verdict=FAILED; fi
     report=''
     [ $verdict = passed ] || report=$(failures "$logs/$name.log")
     until mkdir "$logs/printing" 2>/dev/null; do sleep 0.1; done # Lanes that end together would mix their lines.

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What {@code ./shoal test} and {@code ./shoal lint} ask of Maven, and what they make of its answers. */
 @DisabledOnOs(OS.WINDOWS)
@@ -91,9 +92,12 @@ final class SuiteScriptTest {
     }
 
     /** The lanes go on after a module has failed, and Maven then exits with 0. */
-    @Test
-    void aFailureThatMavenOnlyPrintsFailsTheSuite() throws Exception {
-        checkout.program("bin/mvn", "case $* in *SocketTest*) echo '[INFO] BUILD FAILURE' ;; esac");
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"[ERROR] BUILD FAILURE", "[INFO] BUILD FAILURE", "[ERROR] Tests run: 9, Failures: 1 <<< FAILURE!"
+            })
+    void aFailureThatMavenOnlyPrintsFailsTheSuite(String line) throws Exception {
+        checkout.program("bin/mvn", "case $* in *SocketTest*) echo '" + line + "' ;; esac");
         String said = checkout.shoal("test", 1);
         assertTrue(said.contains("network FAILED") && said.contains("compute passed"), said);
     }
