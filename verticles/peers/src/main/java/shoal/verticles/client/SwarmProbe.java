@@ -333,7 +333,7 @@ public final class SwarmProbe implements AutoCloseable {
             });
             stream.onClose(() -> answer.tryFail(
                     new PeerRefusedException(ErrorCode.LOST, peer + " closed the stream without an answer")));
-            stream.send(question).onFailure(answer::tryFail);
+            stream.send(question); // If that fails, the refusal or the close tells why.
             answer.future().onComplete(_ -> {
                 vertx.cancelTimer(timer);
                 stream.end();

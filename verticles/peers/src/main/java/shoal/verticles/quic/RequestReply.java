@@ -37,7 +37,8 @@ final class RequestReply {
                 answer.tryFail(
                         new PeerRefusedException(ErrorCode.LOST, peer + " closed the stream without an answer."));
             });
-            stream.send(question).onSuccess(_ -> stream.end()).onFailure(answer::tryFail);
+            // The send fails if the peer has refused the stream already. Its refusal, or else the close, tells why.
+            stream.send(question).onSuccess(_ -> stream.end());
         });
         return answer.future();
     }

@@ -11,7 +11,9 @@ import io.netty.buffer.PooledByteBufAllocator;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import io.vertx.core.internal.VertxInternal;
 import java.lang.ref.Cleaner;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -171,6 +173,28 @@ class QuicEndpointTest {
                         StreamKind.GENERATE,
                         new Frame.GeneratedToken(1, "", 0, List.of(), List.of()),
                         Duration.ofSeconds(5)));
+    }
+
+    /** A peer that refuses a kind of stream reads no more of it, so the question cannot be sent. */
+    @Test
+    void aRefusalThatComesBeforeTheQuestionIsItsAnswer() {
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint client = open("127.0.0.1", Role.CLIENT, "", null, QuicEndpoint.PROTOCOL);
+        PeerConnection peer = await(client.connect(server.bound()));
+        Duration bound = Duration.ofSeconds(5);
+        FrameStream stream = await(peer.open(StreamKind.DHT));
+        refused(
+                ErrorCode.UNSUPPORTED,
+                "DHT",
+                peer.ask(StreamKind.DHT, new Frame.Ping(), bound)); // It is refused after the first.
+        var late = (PeerConnection) Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {PeerConnection.class},
+                (_, method, _) -> method.getName().equals("open") ? Future.succeededFuture(stream) : "the server");
+        refused(
+                ErrorCode.UNSUPPORTED,
+                "DHT",
+                RequestReply.ask((VertxInternal) vertx, late, StreamKind.DHT, new Frame.Ping(), bound));
     }
 
     @Test
