@@ -30,9 +30,11 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
+import shoal.verticles.order.ModelLoad;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.proof.VerdictFolder;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -119,40 +121,36 @@ record StatusRoutes(
     }
 
     /** Programs look for the name that they have asked, so each name of the weights has an entry. */
-    private Stream<ObjectNode> names(SwarmPicture swarm, ModelState state) {
+    private Stream<JsonNode> names(SwarmPicture swarm, ModelState state) {
         String name =
                 models.clusterView().stored(state.file()).map(SwarmModel::name).orElse(state.file());
         return Stream.concat(
-                Stream.of(load(state, name)),
+                Stream.of(load(state, name, null)),
                 models.clusterView().namesOf(swarm, state).stream()
                         .filter(model -> !model.servedFile().equals(state.file()))
-                        .map(model -> load(state, model.name()).put("loaded_as", name)));
+                        .map(model -> load(state, model.name(), name)));
     }
 
-    private ObjectNode load(ModelState state, String name) {
+    private JsonNode load(ModelState state, String name, @Nullable String loadedAs) {
         RequestStatus wait = state.phase() == ModelState.Phase.LOADED
                 ? null
                 : models.clusterView().waitOf(state.file(), name);
         Optional<SwarmModel> model = models.clusterView().stored(state.file());
-        ObjectNode json = JsonResponses.object()
-                .put("name", name)
-                .put("state", state.phase().name().toLowerCase(Locale.ROOT))
-                .put("reason", wait == null ? models.clusterView().spell(state.reason()) : wait.sentence())
-                .put(
-                        "size",
-                        model.map(SwarmModel::facts).map(ModelFacts::sizeBytes).orElse(0L))
-                .put("requests", state.running())
-                .put("expires_in", state.expiresIn() instanceof Duration left ? Long.valueOf(left.toSeconds()) : null);
-        if (wait != null) {
-            json.set("wait", RequestStatusJson.write(wait));
-        }
-        state.nodes().stream()
-                .map(id -> models.clusterView().spell(id.toShortHex()))
-                .forEach(json.putArray("machines")::add);
-        state.replicas().stream()
-                .map(id -> models.clusterView().spell(id.toShortHex()))
-                .forEach(json.putArray("replicas")::add);
-        return json;
+        return OrderCodec.json(new ModelLoad(
+                name,
+                state.phase().name().toLowerCase(Locale.ROOT),
+                wait == null ? models.clusterView().spell(state.reason()) : wait.sentence(),
+                model.map(SwarmModel::facts).map(ModelFacts::sizeBytes).orElse(0L),
+                state.running(),
+                state.expiresIn() instanceof Duration left ? Long.valueOf(left.toSeconds()) : null,
+                wait == null ? null : RequestStatusJson.cause(wait),
+                state.nodes().stream().map(this::spell).toList(),
+                state.replicas().stream().map(this::spell).toList(),
+                loadedAs));
+    }
+
+    private String spell(NodeId machine) {
+        return models.clusterView().spell(machine.toShortHex());
     }
 
     private void plan(RoutingContext request) {

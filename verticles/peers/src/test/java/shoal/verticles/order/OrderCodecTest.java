@@ -107,6 +107,20 @@ class OrderCodecTest {
     }
 
     @Test
+    void theLoadsOfModelsAreWrittenAsReleased() {
+        String released = """
+                [{"name":"a","state":"loaded","reason":"","size":5,"requests":1,"expires_in":null,"machines":["desk"],"replicas":[]},
+                {"name":"b","state":"waiting","reason":"why","size":5,"requests":0,"expires_in":7,
+                "wait":{"kind":"machine_off","text":"why","model":"b","count":-1,"detail":"","alternative":"a","names":["attic"]},
+                "machines":[],"replicas":[],"loaded_as":"c"}]""".replace("\n", "");
+        List<ModelLoad> loads = ModelLoad.read(JsonMapper.shared().readTree("{\"models\":" + released + "}"));
+        assertEquals(released, OrderCodec.json(loads).toString());
+        assertEquals(
+                List.of(List.of(), List.of("attic")),
+                loads.stream().map(ModelLoad::neededMachines).toList());
+    }
+
+    @Test
     void aSettingCanBeUnset() {
         var frame = new Frame.Order("{\"order\":\"setting\",\"key\":\"k\",\"value\":null}");
         assertEquals(new Order.Setting("k", NullNode.getInstance()), OrderCodec.readOrder(frame));

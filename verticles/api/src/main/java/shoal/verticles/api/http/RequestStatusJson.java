@@ -4,24 +4,29 @@ import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.internal.residency.RequestStatus;
+import shoal.verticles.order.ModelLoad;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ObjectNode;
 
 /** A {@link RequestStatus} for programs and the page: in the list of loads, in errors, and in a stream's comments. */
 public final class RequestStatusJson {
     private RequestStatusJson() {}
 
-    public static ObjectNode write(RequestStatus state) {
-        ObjectNode json = JsonResponses.object()
-                .put("kind", state.kind().name().toLowerCase(Locale.ROOT))
-                .put("text", state.sentence())
-                .put("model", state.model())
-                .put("count", state.count())
-                .put("detail", state.detail())
-                .put("alternative", state.alternative());
-        state.names().forEach(json.putArray("names")::add);
-        return json;
+    public static JsonNode write(RequestStatus state) {
+        return OrderCodec.json(cause(state));
+    }
+
+    public static ModelLoad.Cause cause(RequestStatus state) {
+        String kind = state.kind().name().toLowerCase(Locale.ROOT);
+        return new ModelLoad.Cause(
+                kind,
+                state.sentence(),
+                state.model(),
+                state.count(),
+                state.detail(),
+                state.alternative(),
+                state.names());
     }
 
     /**

@@ -13,6 +13,7 @@ import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.ModelLoad;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.RequestList;
 import tools.jackson.databind.JsonNode;
@@ -31,18 +32,18 @@ public final class PsCommand extends ModelsCommand {
 
     @Override
     void run(ModelApiClient swarm) throws IOException, InterruptedException {
-        JsonNode all = swarm.page().get("loads").path("models");
+        JsonNode reply = swarm.page().get("loads");
         JsonNode requests = requests(swarm);
-        all.forEach(model -> addRequests(model.asObject(), requests));
+        reply.path("models").forEach(model -> addRequests(model.asObject(), requests));
         if (json) {
-            all.forEach(environment::println);
+            reply.path("models").forEach(environment::println);
             return;
         }
+        List<ModelLoad> all = ModelLoad.read(reply);
         TerminalSize screen = TerminalSize.now(environment);
         String models = all.isEmpty() ? "No model is loaded. shoal run MODEL loads one." : table(all, screen);
         environment.println(models);
-        if (requests.path("total").asInt(0) > 0
-                || all.valueStream().anyMatch(model -> model.path("requests").asInt() > 0)) {
+        if (requests.path("total").asInt(0) > 0 || all.stream().anyMatch(model -> model.requests() > 0)) {
             // The typed command, an empty line and the next prompt take three.
             int rows = screen.rows() - 3 - (int) models.lines().count();
             String list = RequestText.list(requests, new TerminalSize(rows, screen.columns()));
@@ -79,63 +80,49 @@ public final class PsCommand extends ModelsCommand {
     }
 
     /** A plus joins the machines of the placed pipeline. Those of replicas follow after commas. */
-    private static String machines(JsonNode model) {
-        List<String> replicas =
-                model.path("replicas").valueStream().map(JsonNode::asString).toList();
-        String placed = model.path("machines")
-                .valueStream()
-                .map(JsonNode::asString)
-                .filter(name -> !replicas.contains(name))
+    private static String machines(ModelLoad model) {
+        String placed = model.machines().stream()
+                .filter(name -> !model.replicas().contains(name))
                 .collect(Collectors.joining(" + "));
-        return Stream.concat(Stream.of(placed), replicas.stream())
+        return Stream.concat(Stream.of(placed), model.replicas().stream())
                 .filter(names -> !names.isEmpty())
                 .collect(Collectors.joining(", "));
     }
 
-    private static String table(JsonNode all, TerminalSize screen) {
+    private static String table(List<ModelLoad> all, TerminalSize screen) {
         var rows = new ArrayList<>(List.of(List.of("NAME", "SIZE", "RUNS ON", "STATE")));
         var reasons = new StringBuilder();
-        for (JsonNode model : all) {
-            if (model.has("loaded_as")) {
+        for (ModelLoad model : all) {
+            if (model.loadedAs() != null) {
                 continue;
             }
-            String others = all.valueStream()
-                    .filter(other -> other.path("loaded_as").equals(model.path("name")))
-                    .map(other -> other.path("name").asString())
+            String others = all.stream()
+                    .filter(other -> model.name().equals(other.loadedAs()))
+                    .map(ModelLoad::name)
                     .collect(Collectors.joining(", "));
             if (!others.isEmpty()) {
                 reasons.append('\n')
-                        .append(screen.wrap(ErrorLine.printable(
-                                model.path("name").asString() + " also answers as " + others + ".")));
+                        .append(screen.wrap(ErrorLine.printable(model.name() + " also answers as " + others + ".")));
             }
-            rows.add(List.of(
-                    model.path("name").asString(),
-                    ByteSize.text(model.path("size").asLong(0)),
-                    machines(model),
-                    state(model)));
-            if (Set.of("waiting", "loading").contains(model.path("state").asString())
-                    || model.at("/wait/kind").asString("").startsWith("machine_")) {
-                reasons.append('\n')
-                        .append(screen.wrap(
-                                ErrorLine.printable(model.path("reason").asString() + ".")));
+            rows.add(List.of(model.name(), ByteSize.text(model.size()), machines(model), state(model)));
+            if (Set.of("waiting", "loading").contains(model.state())
+                    || !model.neededMachines().isEmpty()) {
+                reasons.append('\n').append(screen.wrap(ErrorLine.printable(model.reason() + ".")));
             }
         }
         return Columns.of(screen, rows) + reasons;
     }
 
-    private static String state(JsonNode model) {
-        if (model.at("/wait/kind").asString("").startsWith("machine_")) {
-            return "needs " + ModelsCommand.joined(model.at("/wait/names"), " or ");
+    private static String state(ModelLoad model) {
+        if (!model.neededMachines().isEmpty()) {
+            return "needs " + String.join(" or ", model.neededMachines());
         }
-        String state = model.path("state").asString();
-        int requests = model.path("requests").asInt();
-        if (requests > 0) {
-            return (state.equals("leaving") ? "leaves after " : "") + RequestText.requests(requests);
+        if (model.requests() > 0) {
+            return (model.state().equals("leaving") ? "leaves after " : "") + RequestText.requests(model.requests());
         }
-        if (!state.equals("loaded")) {
-            return state;
+        if (!model.state().equals("loaded")) {
+            return model.state();
         }
-        long seconds = model.path("expires_in").asLong(0);
-        return model.path("expires_in").isNull() ? "stays" : "leaves in " + RequestText.time(seconds);
+        return model.expiresIn() instanceof Long seconds ? "leaves in " + RequestText.time(seconds) : "stays";
     }
 }

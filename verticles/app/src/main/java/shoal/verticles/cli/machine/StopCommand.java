@@ -7,7 +7,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.environment.Environment;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.ModelLoad;
 
 /** Unloads a model on all machines. */
 @Command(
@@ -32,14 +32,10 @@ public final class StopCommand extends ModelsCommand {
             ModelApiClient.note(environment, RequestText.cancelled(swarm.cancel(ModelApiClient.about(name))));
         }
         swarm.call("/api/generate", ModelApiClient.about(name).put("keep_alive", 0));
-        Optional<JsonNode> left = swarm.page()
-                .get("loads")
-                .path("models")
-                .valueStream()
-                .filter(each -> each.path("name").asString().equals(name))
+        Optional<ModelLoad> left = ModelLoad.read(swarm.page().get("loads")).stream()
+                .filter(each -> each.name().equals(name))
                 .findFirst();
-        if (left.filter(each -> each.path("expires_in").isNull()
-                        && each.path("state").asString().equals("loaded"))
+        if (left.filter(each -> each.expiresIn() == null && each.state().equals("loaded"))
                 .isPresent()) {
             throw new IOException(
                     name

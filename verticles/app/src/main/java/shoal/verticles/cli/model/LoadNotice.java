@@ -9,6 +9,7 @@ import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.ModelLoad;
 
 /** Says why a request waits, for its model or in mid-answer: on a terminal in a line that goes again, and else on standard error. */
 final class LoadNotice implements AutoCloseable {
@@ -36,11 +37,9 @@ final class LoadNotice implements AutoCloseable {
                 Thread.sleep(INTERVAL);
                 loads(
                         model,
-                        page.get("loads")
-                                .path("models")
-                                .valueStream()
-                                .filter(each -> each.path("name").asString().equals(model))
-                                .map(each -> each.path("reason").asString())
+                        ModelLoad.read(page.get("loads")).stream()
+                                .filter(each -> each.name().equals(model))
+                                .map(ModelLoad::reason)
                                 .findFirst()
                                 .orElse(""));
             }
