@@ -15,6 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.cli.common.ErrorLine;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.environment.Environment;
@@ -34,8 +35,8 @@ public final class LsCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private StoreOptions store;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Option(
             names = "--all",
@@ -74,7 +75,7 @@ public final class LsCommand implements Callable<Integer> {
                 + fromWeb.stream()
                         .mapToLong(PartialHttpDownload.Left::heldBytes)
                         .sum();
-        if (json) {
+        if (jsonOption.isJson()) {
             var all = new LinkedHashMap<String, Object>();
             all.put("store", catalog.root().toString());
             all.put("open_in", catalog.openIn().isEmpty() ? null : catalog.openIn());

@@ -20,6 +20,7 @@ import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
@@ -58,8 +59,8 @@ public final class TorrentCommand implements Callable<Integer> {
             description = "A web server that has the file; may be given several times.")
     private List<String> webSeeds = List.of();
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -81,7 +82,7 @@ public final class TorrentCommand implements Callable<Integer> {
         String name = file.getFileName() + ".torrent";
         Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;
         AtomicFile.write(target, ByteBuffer.wrap(link.toTorrent()));
-        if (json) {
+        if (jsonOption.isJson()) {
             var line = new LinkedHashMap<String, Object>();
             line.put("name", metainfo.name());
             line.put("size", metainfo.length());

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.hash.BlockHashers;
@@ -17,6 +18,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.config.Links;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.store.FileHasher;
@@ -37,8 +39,8 @@ public final class VerifyFileCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private Path torrent;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -56,7 +58,7 @@ public final class VerifyFileCommand implements Callable<Integer> {
         List<Integer> wrong = new FileHasher(BlockHashers.best()).wrongPieces(file, metainfo);
         int count = metainfo.pieces().count();
         boolean right = wrong.isEmpty() && size == metainfo.length();
-        if (json) {
+        if (jsonOption.isJson()) {
             var line = new LinkedHashMap<String, Object>();
             line.put("ok", right);
             line.put(

@@ -38,12 +38,8 @@ final class ComputeOptions {
     @Mixin
     private final DeviceOptions devices = new DeviceOptions();
 
-    @Option(
-            names = "--threads",
-            defaultValue = "0",
-            paramLabel = "N",
-            description = "Computing threads, 0 for one a core.")
-    private int threads;
+    @Mixin
+    private final ThreadsOption threads = new ThreadsOption();
 
     @Option(
             names = "--expert-bytes",
@@ -79,7 +75,7 @@ final class ComputeOptions {
                 environment,
                 model,
                 devices.provider(),
-                threads,
+                threads.given(),
                 devices.layers(),
                 CacheSetting.of(cacheType),
                 allowsInt8,
@@ -106,7 +102,7 @@ final class ComputeOptions {
 
     /** 0 for one a core. */
     int threads() {
-        return threads;
+        return threads.given();
     }
 
     private int maxContext() {
@@ -128,7 +124,7 @@ final class ComputeOptions {
                 environment,
                 new FoundModel(draft),
                 onCpu ? KernelSettings.CPU : devices.provider(),
-                threads,
+                threads.given(),
                 SplitKernels.AS_MANY_AS_FIT,
                 CacheSetting.AUTO,
                 _ -> false,

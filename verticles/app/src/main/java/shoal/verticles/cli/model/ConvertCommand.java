@@ -10,7 +10,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.convert.ModelConverter;
 import shoal.bridge.convert.ProjectorConverter;
@@ -19,6 +19,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
@@ -53,8 +54,8 @@ public final class ConvertCommand implements Callable<Integer> {
                             + " Default: the publisher's precision.")
     private @Nullable String type;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -106,7 +107,7 @@ public final class ConvertCommand implements Callable<Integer> {
                 result.put("projector", projector.toString());
             }
             environment.println(
-                    json
+                    jsonOption.isJson()
                             ? JsonMapper.shared().writeValueAsString(result)
                             : String.format(
                                     Locale.ROOT,
@@ -115,7 +116,7 @@ public final class ConvertCommand implements Callable<Integer> {
                                     file.header().architecture(),
                                     file.sizeBytes(),
                                     types));
-            if (projector != null && !json) {
+            if (projector != null && !jsonOption.isJson()) {
                 environment.println(projector + "  its projector, for pictures");
             }
         }

@@ -42,6 +42,7 @@ import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.VocabularyFile;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -67,8 +68,8 @@ public final class InspectCommand implements Callable<Integer> {
     @Option(names = "--tensors", description = "List every tensor: type, shape, offset, bytes.")
     private boolean tensors;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Option(
             names = "--download",
@@ -100,7 +101,9 @@ public final class InspectCommand implements Callable<Integer> {
             if (!model.downloads().isEmpty() && Objects.equals(found.get("runs_here"), true)) {
                 found.put("forecast", forecast(model.header()));
             }
-            environment.out().print(json ? JsonMapper.shared().writeValueAsString(found) + "\n" : text(found));
+            environment
+                    .out()
+                    .print(jsonOption.isJson() ? JsonMapper.shared().writeValueAsString(found) + "\n" : text(found));
             return CommandLine.ExitCode.OK;
         } catch (MalformedException malformed) {
             throw LocalModel.inFile(path, malformed);
@@ -112,7 +115,7 @@ public final class InspectCommand implements Callable<Integer> {
         try {
             PlacementForecast forecast =
                     Capacities.survey(environment, store, List.of(needs)).forecast(needs);
-            return json
+            return jsonOption.isJson()
                     ? forecast.toJson()
                     : forecast.where() + (forecast.speed().isEmpty() ? "" : ", " + forecast.speed());
         } catch (IOException unanswered) { // All else that was found still holds.

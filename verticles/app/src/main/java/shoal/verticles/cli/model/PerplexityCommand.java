@@ -22,6 +22,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.StageSettings;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.TextFile;
@@ -57,19 +58,15 @@ public final class PerplexityCommand implements Callable<Integer> {
     @Option(names = "--kernels", paramLabel = "NAME", description = "auto, or one by name.")
     private @Nullable String kernels;
 
-    @Option(
-            names = "--threads",
-            defaultValue = "0",
-            paramLabel = "N",
-            description = "Computing threads, 0 for one a core.")
-    private int threads;
+    @Mixin
+    private final ThreadsOption threads = new ThreadsOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
     private MemoryOptions memoryOptions;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -87,9 +84,7 @@ public final class PerplexityCommand implements Callable<Integer> {
             throw new ProfileException("--chunks is " + chunks + ", allowed 1 and more.");
         }
         String words = TextFile.read(text).replace("\r\n", "\n");
-        var settings = new KernelSettings(
-                kernels == null || kernels.equals("auto") ? null : kernels,
-                threads == 0 ? KernelSettings.defaults().threads() : threads);
+        var settings = new KernelSettings(kernels == null || kernels.equals("auto") ? null : kernels, threads.count());
         Path model = Models.resolve(modelName, environment);
         try (ModelFile file = ModelFile.open(model);
                 Kernels opened = settings.provider() == null
@@ -105,7 +100,7 @@ public final class PerplexityCommand implements Callable<Integer> {
                     chunks == null ? Integer.MAX_VALUE : chunks,
                     this::show);
             environment.println(
-                    json
+                    jsonOption.isJson()
                             ? JsonMapper.shared().writeValueAsString(described(found))
                             : String.format(
                                     Locale.ROOT,
@@ -121,7 +116,7 @@ public final class PerplexityCommand implements Callable<Integer> {
     }
 
     private void show(Perplexity.Estimate estimate) {
-        if (!json) {
+        if (!jsonOption.isJson()) {
             environment.out().printf(Locale.ROOT, "[%d]%.4f,", estimate.chunks(), estimate.value());
             environment.out().flush();
         }

@@ -30,6 +30,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixHeader;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;
@@ -89,8 +90,8 @@ final class PrefixMakeCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private ComputeOptions computeOptions;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private int[] ids = {};
 
@@ -175,7 +176,7 @@ final class PrefixMakeCommand implements Callable<Integer> {
     }
 
     private void read(Stage stage, SequenceMemory memory) {
-        boolean shows = !json && ChatInput.isTyped(environment);
+        boolean shows = !jsonOption.isJson() && ChatInput.isTyped(environment);
         for (int end : new int[] {ids.length - EARLIER_SNAPSHOT, ids.length}) {
             PrefixStates.read(stage, memory, ids, end, done -> {
                 if (shows) {
@@ -195,7 +196,7 @@ final class PrefixMakeCommand implements Callable<Integer> {
 
     private void tell(Path file, PrefixHeader header) throws IOException {
         Metainfo torrent = new FileHasher(BlockHashers.best()).hash(file);
-        if (json) {
+        if (jsonOption.isJson()) {
             Map<String, Object> fields = PrefixCommand.fields(file, header, torrent.length());
             fields.put("link", torrent.magnetLink().toString());
             environment.println(JsonMapper.shared().writeValueAsString(fields));

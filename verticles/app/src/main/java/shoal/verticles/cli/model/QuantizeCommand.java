@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.kernel.KernelSettings;
@@ -15,6 +16,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.make.ModelQuantizer;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.MalformedException;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.config.ProfileException;
@@ -51,15 +53,11 @@ public final class QuantizeCommand implements Callable<Integer> {
     @Option(names = "--allow-requantize", description = "Take a quantised file too, though each time loses more.")
     private boolean requantise;
 
-    @Option(
-            names = "--threads",
-            defaultValue = "0",
-            paramLabel = "N",
-            description = "Computing threads, 0 for one a core.")
-    private int threads;
+    @Mixin
+    private final ThreadsOption threads = new ThreadsOption();
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -69,10 +67,11 @@ public final class QuantizeCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        if (threads < 0 || threads > KernelSettings.MAX_THREADS) {
-            throw new ProfileException("--threads is " + threads + ", allowed 0.." + KernelSettings.MAX_THREADS + ".");
+        if (threads.given() < 0 || threads.given() > KernelSettings.MAX_THREADS) {
+            throw new ProfileException(
+                    "--threads is " + threads.given() + ", allowed 0.." + KernelSettings.MAX_THREADS + ".");
         }
-        int count = threads == 0 ? KernelSettings.defaults().threads() : threads;
+        int count = threads.count();
         var request = new ModelQuantizer.Request(FileType.of(type, ModelQuantizer.TYPES), pure, requantise, count);
         Path in = Models.resolve(modelName, environment);
 
@@ -93,7 +92,7 @@ public final class QuantizeCommand implements Callable<Integer> {
         told.put("bytes", result.bytesAfter());
         told.put("tensor_types", result.types());
         environment.println(
-                json
+                jsonOption.isJson()
                         ? JsonMapper.shared().writeValueAsString(told)
                         : String.format(
                                 Locale.ROOT,

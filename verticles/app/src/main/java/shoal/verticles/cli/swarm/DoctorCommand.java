@@ -43,6 +43,7 @@ import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
 import shoal.verticles.api.page.PageFiles;
 import shoal.verticles.cli.common.ExitCodes;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.machine.Capacities;
@@ -120,8 +121,8 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(names = "--secret-file", paramLabel = "FILE", description = "cluster.secretFile, likewise.")
     private @Nullable String secretFile;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Option(
             names = "--report",
@@ -204,7 +205,7 @@ public final class DoctorCommand implements Callable<Integer> {
             network(profile, bootstrap == null ? null : Endpoint.parse(bootstrap));
         }
         boolean runs = findings.stream().noneMatch(finding -> finding.verdict() == Verdict.MISSING);
-        if (json) {
+        if (jsonOption.isJson()) {
             environment.println(JsonMapper.shared().writeValueAsString(report(runs)));
         } else {
             print(ofGpus);

@@ -14,6 +14,7 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.Bounds;
 import shoal.codec.expert.GatekeeperTraining;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.environment.Environment;
@@ -52,8 +53,8 @@ public final class GatekeeperCommand implements Callable<Integer> {
             description = "With train: at most so many clusters (default: by the number of requests).")
     private @Nullable Integer clusters;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -79,7 +80,7 @@ public final class GatekeeperCommand implements Callable<Integer> {
                     Bounds.requireRange("--clusters", clusters.intValue(), 1, GatekeeperTraining.MOST_CLUSTERS));
         }
         JsonNode told = door.page().post("gatekeeper", body);
-        environment.out().print(json ? told + "\n" : text(told));
+        environment.out().print(jsonOption.isJson() ? told + "\n" : text(told));
         return 0;
     }
 

@@ -17,6 +17,7 @@ import picocli.CommandLine.Option;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.SecretOption;
 import shoal.verticles.cli.machine.MachineStore;
@@ -55,8 +56,8 @@ public abstract class RestCommand implements Callable<Integer> {
     @Mixin
     private final SecretOption secretOption = new SecretOption();
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     RestCommand(Environment environment, boolean rest) {
         this.environment = environment;
@@ -94,7 +95,7 @@ public abstract class RestCommand implements Callable<Integer> {
                 secret == null ? null : ClusterSecret.read(secret),
                 "shoal " + Version.number());
         String who = machine == null ? "The node at " + target : machine.book().name();
-        if (json) {
+        if (jsonOption.isJson()) {
             var line = new LinkedHashMap<String, Object>();
             line.put("node", target.toString());
             line.put("state", answer.availability().text());

@@ -19,6 +19,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.MachineNames;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.files.SecretOption;
@@ -68,8 +69,8 @@ public final class VerifyCommand implements Callable<Integer> {
             description = "Tokens to generate (default: ${DEFAULT-VALUE}).")
     private int tokens;
 
-    @Option(names = "--json", description = "Print one JSON object.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     private final Environment environment;
 
@@ -141,7 +142,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         List<String> lines = ProofFile.check(environment, proof, model);
         var out = new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
-        if (json) {
+        if (jsonOption.isJson()) {
             out.println(JsonMapper.shared()
                     .createObjectNode()
                     .put("ok", true)
@@ -156,7 +157,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private void print(JsonNode proof, List<SwarmChecks.Row> rows, MachineNames names) {
         var out = new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
         long wrong = rows.stream().filter(row -> !row.ok()).count();
-        if (json) {
+        if (jsonOption.isJson()) {
             Map<String, Object> all = new LinkedHashMap<>();
             all.put("ok", wrong == 0);
             all.put("model", proof.path("model").asString());
