@@ -108,7 +108,7 @@ def wait(step, condition):
         try:
             if condition():
                 return
-        except (StopIteration, OSError):
+        except StopIteration, OSError:
             pass  # No coordinator works just now.
         assert time.monotonic() < deadline, f"{step}: not within {BOUND_SECONDS} s"
         time.sleep(0.5)
