@@ -10,12 +10,12 @@ import tools.jackson.databind.JsonNode;
 /**
  * A coordinator's answer at {@code /v1/shoal/nodes}, which {@link OrderCodec} writes and reads. A range of layers is its first and its last.
  *
- * @param model the file's name
+ * @param model the file's name; null until the coordinator has found one
  * @param reason why it is not ready
  * @param name that people know a pulled model by. The asking machine adds it
  */
 public record ModelStatus(
-        String model,
+        @Nullable String model,
         boolean ready,
         @Nullable String reason,
         String remedy,

@@ -1,5 +1,6 @@
 package shoal.verticles.cli.swarm;
 
+import java.util.Objects;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -193,7 +194,7 @@ final class OwnerConsole implements AutoCloseable {
         boolean waitsForNodes = false;
         Set<String> kept = kept();
         for (ModelStatus model : owner.models()) {
-            String name = model.model();
+            String name = Objects.toString(model.model(), "");
             if (!name.isEmpty() && !kept.contains(name)) {
                 continue;
             }

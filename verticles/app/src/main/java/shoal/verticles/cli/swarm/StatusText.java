@@ -160,7 +160,7 @@ final class StatusText {
 
     private static String head(ModelStatus model) {
         int requests = model.generations();
-        String head = ErrorLine.printable(Objects.toString(model.name(), model.model()) + ": "
+        String head = ErrorLine.printable(Objects.toString(model.name(), Objects.toString(model.model(), "")) + ": "
                 + (model.ready()
                         ? "ready" + (requests == 0 ? "" : ", " + requests + (requests == 1 ? " request" : " requests"))
                         : whyNotReady(model)));
