@@ -107,6 +107,7 @@ public class MatMulBenchmark {
 
     /** Makes matrix and activations, hands the matrix over, and checks one answer. */
     @Setup
+    @SuppressWarnings("MustBeClosedChecker") // the arena ends with the trial
     public void open() {
         var random = new SplittableRandom(SEED);
         GgmlType ggml = GgmlType.valueOf(type);

@@ -226,6 +226,7 @@ final class SplitStage implements CompiledStage {
     }
 
     /** Returns the buffer for a part's output. */
+    @SuppressWarnings("MustBeClosedChecker") // close() ends the arena
     private MemorySegment room(int part, int tokens) {
         long bytes = (long) tokens * parts.get(part).program().output().width() * Float.BYTES;
         if (between[part].byteSize() < bytes) {

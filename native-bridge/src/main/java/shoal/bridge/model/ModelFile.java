@@ -62,6 +62,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
      * @throws MalformedException if it is no GGUF file, beginning with the file's name
      * @throws IOException if it can't be read; the message says which file and why
      */
+    @SuppressWarnings("MustBeClosedChecker") // close() ends the arena
     public static ModelFile open(Path file) throws IOException {
         Arena arena = Arena.ofShared();
         try {
@@ -112,6 +113,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
      * @throws MalformedException if its header is not here or no GGUF header
      * @throws IOException if it can't be read
      */
+    @SuppressWarnings("MustBeClosedChecker") // close() ends the arena
     public static ModelFile openSparse(Path file, Presence presence) throws IOException {
         Arena arena = Arena.ofShared();
         try {

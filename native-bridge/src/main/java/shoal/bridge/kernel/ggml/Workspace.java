@@ -54,6 +54,7 @@ final class Workspace implements AutoCloseable {
     }
 
     /** Returns a buffer of the device that has at least so many bytes, as {@link #staging} then has. */
+    @SuppressWarnings("MustBeClosedChecker") // freeInputs() ends the arena
     long inputBuffer(long bytes) {
         if (inputBuffer == 0 || bytes > staging.byteSize()) {
             freeInputs();

@@ -65,7 +65,10 @@ public final class HttpRangeReader {
     /** Exactly these bytes. A server without ranges sends all before them too, so they should lie near the start. */
     public byte[] read(long first, int count, Duration timeout, RetryPolicy retries) throws IOException {
         var bytes = new byte[count];
-        while (count > 0) {
+        if (count == 0) {
+            return bytes;
+        }
+        while (true) {
             try (HttpDownloadResponse response =
                     get(Map.of("Range", "bytes=" + first + "-" + (first + count - 1)), timeout)) {
                 if (response.status() != 206) {
@@ -76,12 +79,11 @@ public final class HttpRangeReader {
                 if (response.body().readNBytes(bytes, 0, count) < count) {
                     throw new IOException("the connection ended early");
                 }
-                break;
+                return bytes;
             } catch (IOException failure) {
                 retries.awaitNext(failure);
             }
         }
-        return bytes;
     }
 
     /** Null if the target has expired, which servers signal by 400, 401, 403, 404, 410 or a page. */

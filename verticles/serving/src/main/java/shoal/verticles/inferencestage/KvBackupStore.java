@@ -116,6 +116,7 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
      * @param stage of this node, for whose layers they are
      * @throws MalformedException if they are not such a stage's
      */
+    @SuppressWarnings("MustBeClosedChecker") // the pages own the arena
     synchronized void put(Stage stage, NodeId sender, Frame.KeyValues pages) {
         MemorySegment sent = MemorySegment.ofBuffer(pages.pages());
         KeyValuePages whole = KeyValuePages.read(sent, shape(stage), Integer.MAX_VALUE);

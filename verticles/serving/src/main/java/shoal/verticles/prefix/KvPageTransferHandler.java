@@ -73,6 +73,7 @@ final class KvPageTransferHandler {
         return new KvPageBuffer(shape, stage.range(), span, arena);
     }
 
+    @SuppressWarnings("MustBeClosedChecker") // the offer owns the arena
     Future<PageMessage> offer(PageMessage.Offer wish, StageSessions stage) {
         Bounds.requireRange("open offers of pages", offers.size(), 0, MOST_OFFERS);
         LayerRange own = stage.shared().stage().range();
@@ -155,6 +156,7 @@ final class KvPageTransferHandler {
         return pieces;
     }
 
+    @SuppressWarnings("MustBeClosedChecker") // the arena ends with the future
     Future<PageMessage> append(PageMessage.Append wish, StageSessions stage, Held held, Runnable advanced) {
         LayerRange layers = stage.shared().stage().range();
         if (!Arrays.equals(
