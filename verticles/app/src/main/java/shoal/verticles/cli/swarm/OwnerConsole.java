@@ -1,6 +1,5 @@
 package shoal.verticles.cli.swarm;
 
-import java.util.Objects;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
@@ -8,6 +7,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
