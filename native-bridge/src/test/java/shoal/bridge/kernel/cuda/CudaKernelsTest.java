@@ -47,7 +47,7 @@ class CudaKernelsTest extends DeviceKernelsTest {
         return kernels;
     }
 
-    /** Else the other tests would be of the common kernels. */
+    /** Else the other tests would be of the common kernels, which only F8_E4M3 is meant to take. */
     @ParameterizedTest
     @MethodSource("types")
     void ownKernelsWereSeenToAgree(GgmlType type) {
@@ -60,7 +60,7 @@ class CudaKernelsTest extends DeviceKernelsTest {
             builder.add(new Op.MatMul(kernels.prepare(type, 45, columns, bytes), null, in, out));
             kernels.compile(builder.build(in, out, new CacheShape(0, 1, 1))).close();
         }
-        assertEquals(NvidiaProducts.OWN, kernels.products(type));
+        assertEquals(type == GgmlType.F8_E4M3 ? "common" : NvidiaProducts.OWN, kernels.products(type));
     }
 
     /** More than passes through one piece of pinned memory: by threads of their own. */
