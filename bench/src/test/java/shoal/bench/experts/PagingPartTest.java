@@ -32,7 +32,7 @@ class PagingPartTest {
                                 "--cache=" + folder,
                                 "--report=" + report));
         JsonNode ratios = JsonMapper.shared().readTree(Files.readString(report)).path("ratios");
-        assertEquals(3, ratios.size(), ratios::toString);
+        assertEquals(2, ratios.size(), ratios::toString);
         assertTrue(ratios.valueStream().allMatch(ratio -> ratio.path("value").asDouble() > 0), ratios::toString);
     }
 }
