@@ -208,11 +208,16 @@ final class QuicFrameStream implements FrameStream {
     @Override
     public Future<Void> end() {
         if (!transport.executor().inEventLoop()) {
-            return stream.end();
+            return sendFin();
         }
         Promise<Void> ended = ((ContextInternal) loop).promise();
-        loop.runOnContext(_ -> stream.end().onComplete(ended));
+        loop.runOnContext(_ -> sendFin().onComplete(ended));
         return ended.future();
+    }
+
+    private Future<Void> sendFin() {
+        var channel = (QuicStreamChannel) transport.channel();
+        return stream.end().onSuccess(_ -> FinRetransmission.start(channel.parent(), channel.streamId()));
     }
 
     @Override

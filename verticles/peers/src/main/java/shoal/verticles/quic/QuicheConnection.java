@@ -123,6 +123,13 @@ final class QuicheConnection {
         }
     }
 
+    /** Calls one of the channel's own methods that take a stream's id. */
+    static Object call(QuicChannel channel, String name, long streamId) throws ReflectiveOperationException {
+        Method method = channel.getClass().getDeclaredMethod(name, long.class);
+        method.setAccessible(true);
+        return method.invoke(channel, streamId);
+    }
+
     private static Netty netty() {
         if (NETTY == null) {
             throw new IllegalStateException("no connection is open without Netty's methods");

@@ -2,7 +2,7 @@ package shoal.verticles.quic;
 
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicStreamChannel;
-import java.lang.reflect.Method;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
 /** Drops a reset stream from its connection's table. Netty does that only when the peer's FIN comes, and after a reset none comes. */
@@ -16,16 +16,8 @@ final class ResetStreamCleanup {
         QuicChannel connection = stream.parent();
         long id = stream.streamId();
         if (connection.isActive() && !connection.eventLoop().isShuttingDown()) {
-            connection
-                    .eventLoop()
-                    .schedule(
-                            () -> {
-                                Method drop = connection.getClass().getDeclaredMethod("streamClosed", long.class);
-                                drop.setAccessible(true);
-                                return drop.invoke(connection, id);
-                            },
-                            LINGER_SECONDS,
-                            TimeUnit.SECONDS);
+            Callable<?> drop = () -> QuicheConnection.call(connection, "streamClosed", id);
+            connection.eventLoop().schedule(drop, LINGER_SECONDS, TimeUnit.SECONDS);
         }
     }
 }

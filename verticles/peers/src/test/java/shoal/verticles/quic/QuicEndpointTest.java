@@ -25,7 +25,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -262,6 +264,41 @@ class QuicEndpointTest {
         var failure = assertThrows(CompletionException.class, () -> await(sent.getLast()));
         assertFalse(failure.getCause() instanceof TimeoutException, "it still waits");
         assertEquals(new Frame.Pong(), await(peer.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(5))));
+    }
+
+    /**
+     * An answer's first frame and its end are lost, and the frame between them arrives. quiche then sends that first frame again, and forgets the
+     * end. Where the timers run late, other packets are lost, and the end must be heard all the same.
+     */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aStreamsEndIsHeardThoughItIsLostWithAnEarlierFrame(boolean askerEndsFirst) throws Exception {
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        var closed = new CountDownLatch(2);
+        try (UdpPath path = new UdpPath(server.bound(), Conditions.of(0, 300), 1)) {
+            BiFunction<Boolean, Supplier<Future<?>>, Future<?>> send = (isLost, packet) -> {
+                path.cut(isLost);
+                return packet.get().compose(_ -> vertx.timer(10));
+            };
+            server.onStream(
+                    StreamKind.GENERATE,
+                    stream -> stream.onClose(closed::countDown)
+                            .onFrame(frame -> send.apply(true, () -> stream.send(frame))
+                                    .compose(_ -> send.apply(false, () -> stream.send(frame)))
+                                    .compose(_ -> send.apply(true, stream::end))
+                                    // No acknowledgement passes meanwhile, so both losses are detected at once.
+                                    .compose(_ -> vertx.timer(400))
+                                    .compose(_ -> send.apply(
+                                            false, () -> stream.peer().open(StreamKind.DHT)))));
+            FrameStream stream = await(await(client.connect(path.entrance())).open(StreamKind.GENERATE));
+            Promise<Void> ended = Promise.promise();
+            stream.onClose(closed::countDown).onFrame(_ -> {}).onEnd(ended::complete);
+            stream.send(new Frame.AskDuty());
+            Future<Void> ownEnd = askerEndsFirst ? stream.end() : ended.future().compose(_ -> stream.end());
+            await(Future.all(ended.future(), ownEnd));
+            assertTrue(closed.await(20, TimeUnit.SECONDS), closed::toString);
+        }
     }
 
     /** Pings go as long as a stream is open, though nobody says a word on it; when nothing answers them, the peer is lost. */
