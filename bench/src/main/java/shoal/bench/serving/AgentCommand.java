@@ -130,13 +130,7 @@ public final class AgentCommand extends BenchCommand {
         try (var desk = machine(scratch.resolve("desk"), "up", model.toString())) {
             desk.firstAnswer(DailyServer.prompt(0), 2);
             try (var laptop = machine(scratch.resolve("laptop"), "join", desk.invitation())) {
-                desk.await(
-                        "/v1/shoal/nodes",
-                        page -> page.path("nodes")
-                                        .valueStream()
-                                        .filter(node -> !node.path("layers").isEmpty())
-                                        .count()
-                                == 2);
+                desk.await("/v1/shoal/nodes", page -> DailyServer.nodesWithLayers(page) == 2);
                 return replay(report, trace, "two machines", desk, laptop);
             }
         }

@@ -24,6 +24,8 @@ import java.util.concurrent.Future;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -272,13 +274,14 @@ final class Client implements AutoCloseable {
     }
 
     /** The machines as the coordinator lists them. */
-    JsonNode machines() throws IOException, InterruptedException {
-        return JSON.readTree(http.send(
-                        HttpRequest.newBuilder(URI.create(base + "/shoal/nodes"))
-                                .timeout(PATIENCE)
-                                .build(),
-                        HttpResponse.BodyHandlers.ofString())
-                .body());
+    ModelStatus machines() throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(URI.create(base + "/shoal/nodes"))
+                .timeout(PATIENCE)
+                .build();
+        return OrderCodec.read(
+                ModelStatus.class,
+                JSON.readTree(
+                        http.send(request, HttpResponse.BodyHandlers.ofString()).body()));
     }
 
     @Override

@@ -26,6 +26,8 @@ import java.util.stream.Stream;
 import shoal.bench.report.FatJar;
 import shoal.bench.report.ProcessMemory;
 import shoal.verticles.lab.Run;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -329,6 +331,13 @@ final class DailyServer implements AutoCloseable {
             }
             return true;
         });
+    }
+
+    /** @param page of {@code /v1/shoal/nodes} */
+    static long nodesWithLayers(JsonNode page) {
+        return OrderCodec.read(ModelStatus.class, page).nodes().stream()
+                .filter(node -> !node.layers().isEmpty())
+                .count();
     }
 
     void unload() throws IOException, InterruptedException {

@@ -112,13 +112,7 @@ final class DraftSide implements AutoCloseable {
     DailyServer.Reply chat(ObjectNode request) throws IOException {
         DailyServer.Reply reply = machines.getFirst().chat(request);
         if (layout != Layout.ONE_MACHINE
-                && machines.getFirst()
-                                .get("/v1/shoal/nodes")
-                                .path("nodes")
-                                .valueStream()
-                                .filter(node -> !node.path("layers").isEmpty())
-                                .count()
-                        != 2) {
+                && DailyServer.nodesWithLayers(machines.getFirst().get("/v1/shoal/nodes")) != 2) {
             throw new IOException("the model is not split over both machines");
         }
         if (layout == Layout.FAR_APART && reply.promptSeconds() * 1000 < ROUND_TRIP_MILLIS) {

@@ -2,7 +2,7 @@ package shoal.bench.serving;
 
 import java.io.IOException;
 import java.util.Set;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.ModelStatus;
 
 /**
  * What {@code /v1/shoal/nodes} says of a group of two.
@@ -16,23 +16,21 @@ record GroupStatus(
     /** The status alone can be seconds old, but a proof of one token makes all members report. */
     static GroupStatus of(Client client) throws IOException, InterruptedException {
         client.prove();
-        return parse(client.machines());
+        return of(client.machines());
     }
 
-    static GroupStatus parse(JsonNode status) {
-        JsonNode group = status.path("groups").path(0);
-        JsonNode leader = group.path("members").path(0);
-        JsonNode helper = group.path("members").path(1);
-        String state = helper.path("state").asString("in no group");
+    static GroupStatus of(ModelStatus status) {
+        if (status.groups().isEmpty()) {
+            return new GroupStatus("", "(the second node is in no group)", 0, 0, Double.NaN, 0);
+        }
+        ModelStatus.Group group = status.groups().getFirst();
+        ModelStatus.Member leader = group.members().getFirst();
+        ModelStatus.Member helper = group.members().get(1);
+        String trouble = Set.of("helping", "waiting").contains(helper.state())
+                ? ""
+                : (helper.trouble() + " (the second node is " + helper.state() + ")").strip();
         return new GroupStatus(
-                leader.path("node").asString(""),
-                Set.of("helping", "waiting").contains(state)
-                        ? ""
-                        : (helper.path("trouble").asString("") + " (the second node is " + state + ")").strip(),
-                leader.path("tokens").asLong(0),
-                helper.path("tokens").asLong(0),
-                group.path("exchange_ms").asDouble(Double.NaN),
-                group.path("exchanges").asInt(0));
+                leader.node(), trouble, leader.tokens(), helper.tokens(), group.exchangeMs(), group.exchanges());
     }
 
     /**

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import shoal.bench.report.Report;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.ModelStatus;
 
 /** Ten nodes, of which a computing one is killed: how long it takes until answers come again, and each shard has two copies. */
 public final class Healing {
@@ -62,7 +62,7 @@ public final class Healing {
 
     private static void awaitCopies(Client client, String dead, int nodes) throws IOException, InterruptedException {
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
-        for (JsonNode swarm = client.machines(); !hasCopies(swarm, dead, nodes); swarm = client.machines()) {
+        for (ModelStatus swarm = client.machines(); !hasCopies(swarm, dead, nodes); swarm = client.machines()) {
             if (System.nanoTime() > until) {
                 throw new IOException("a shard has no two copies after " + PATIENCE_SECONDS + " s: " + swarm);
             }
@@ -70,18 +70,15 @@ public final class Healing {
         }
     }
 
-    private static boolean hasCopies(JsonNode swarm, String dead, int nodes) {
-        var copies = new HashMap<JsonNode, Integer>();
-        List<JsonNode> living = swarm.path("nodes")
-                .valueStream()
-                .filter(node -> node.path("role").asString().equals("node")
-                        && !node.path("id").asString().equals(dead))
+    private static boolean hasCopies(ModelStatus swarm, String dead, int nodes) {
+        var copies = new HashMap<List<Integer>, Integer>();
+        List<ModelStatus.Node> living = swarm.nodes().stream()
+                .filter(node -> node.role().equals("node") && !node.id().equals(dead))
                 .toList();
         living.stream()
-                .filter(node -> List.of("serving", "standby")
-                        .contains(node.path("state").asString()))
-                .forEach(node -> node.path("layers").forEach(range -> copies.merge(range, 1, Integer::sum)));
-        return swarm.path("ready").asBoolean()
+                .filter(node -> List.of("serving", "standby").contains(node.state()))
+                .forEach(node -> node.layers().forEach(range -> copies.merge(range, 1, Integer::sum)));
+        return swarm.ready()
                 && living.size() >= nodes
                 && copies.size() == SHARDS
                 && copies.values().stream().allMatch(count -> count >= COPIES);

@@ -21,9 +21,10 @@ import shoal.bench.report.Report;
 import shoal.bridge.model.ModelFile;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.Switch;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
-import tools.jackson.databind.JsonNode;
 
 /** A household pulls a model that needs several of its machines, asks it from the laptop, and loses two machines in the middle of answers. */
 final class HomeEvening {
@@ -196,12 +197,9 @@ final class HomeEvening {
     /** The part of the layers that had to leave the desk. */
     private double membersPart() throws IOException, InterruptedException {
         var layers = new LinkedHashMap<String, Integer>();
-        for (JsonNode node : status().path("nodes")) {
-            for (JsonNode range : node.path("stages")) {
-                layers.merge(
-                        node.path("name").asString(""),
-                        range.path(1).asInt() + 1 - range.path(0).asInt(),
-                        Integer::sum);
+        for (ModelStatus.Node node : status().nodes()) {
+            for (List<Integer> range : node.stages()) {
+                layers.merge(node.name(), range.getLast() + 1 - range.getFirst(), Integer::sum);
             }
         }
         report.note("layers of each machine: " + layers);
@@ -209,8 +207,10 @@ final class HomeEvening {
         return 1 - layers.getOrDefault(desk.name, 0) / all;
     }
 
-    private JsonNode status() throws IOException, InterruptedException {
-        return desk.get("/v1/shoal/nodes?model=" + URLEncoder.encode(name, StandardCharsets.UTF_8));
+    private ModelStatus status() throws IOException, InterruptedException {
+        return OrderCodec.read(
+                ModelStatus.class,
+                desk.get("/v1/shoal/nodes?model=" + URLEncoder.encode(name, StandardCharsets.UTF_8)));
     }
 
     private void rates(String when) throws IOException, InterruptedException {
@@ -222,7 +222,7 @@ final class HomeEvening {
         double tokenSeconds = Arrays.stream(answer.sortedGapsMillis()).sum() / 1000 / (TOKENS - 1);
         row(when + ", a prompt", promptSeconds, "s");
         row(when + ", a token", 1000 * tokenSeconds, "ms");
-        row(when + ", groups", status().path("groups").size(), "");
+        row(when + ", groups", status().groups().size(), "");
         report.ratio(when + ": prompts over one process", alone.promptSeconds() / promptSeconds, RATE_AIM);
         report.ratio(when + ": answers over one process", alone.tokenSeconds() / tokenSeconds, RATE_AIM);
     }

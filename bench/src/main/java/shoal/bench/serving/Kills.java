@@ -11,7 +11,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import shoal.bench.report.Report;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.ModelStatus;
 
 /** Kills stages in the middle of answers: how long nothing comes, and whether the answer is the one that it would have been. */
 final class Kills {
@@ -182,12 +182,12 @@ final class Kills {
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(REPAIR_SECONDS);
         while (true) {
             int here = 0;
-            JsonNode machines = client.machines();
-            for (JsonNode node : machines.path("nodes")) {
-                boolean counts = !loaded || !node.path("layers").isEmpty();
-                here += node.path("role").asString().equals("node") && counts ? 1 : 0;
+            ModelStatus machines = client.machines();
+            for (ModelStatus.Node node : machines.nodes()) {
+                boolean counts = !loaded || !node.layers().isEmpty();
+                here += node.role().equals("node") && counts ? 1 : 0;
             }
-            if (here >= count && machines.path("ready").asBoolean()) {
+            if (here >= count && machines.ready()) {
                 return;
             }
             if (System.nanoTime() > until) {

@@ -184,13 +184,7 @@ public final class LoadsCommand extends BenchCommand {
             String code = first.invitation();
             double two;
             try (var _ = new DailyServer(onCore(1, DailyServer.shoal(scratch.resolve("second"), "join", code)))) {
-                first.await(
-                        "/v1/shoal/nodes",
-                        page -> page.path("nodes")
-                                        .valueStream()
-                                        .filter(node -> !node.path("layers").isEmpty())
-                                        .count()
-                                == 2);
+                first.await("/v1/shoal/nodes", page -> DailyServer.nodesWithLayers(page) == 2);
                 rush(first);
                 rush(first);
                 two = rush(first);

@@ -15,6 +15,8 @@ import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.codec.base.Bounds;
 import shoal.verticles.cli.files.CommandPeer;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -156,12 +158,12 @@ public final class UnequalCommand extends BenchCommand {
             List<ComputeTime.Spent> after = spent();
             List<Duration> allAfter =
                     running.stream().map(DailyServer::processorTime).toList();
-            List<JsonNode> nodes = nodes(first.get("/v1/shoal/nodes"));
+            List<ModelStatus.Node> nodes = nodes(first.get("/v1/shoal/nodes"));
             JsonNode plan = first.get("/v1/shoal/plan");
             for (int number = 0; number < cores.size(); number++) {
                 String name = "pc" + number;
-                JsonNode node = nodes.stream()
-                        .filter(each -> each.path("name").asString("").equals(name))
+                ModelStatus.Node node = nodes.stream()
+                        .filter(each -> each.name().equals(name))
                         .findFirst()
                         .orElseThrow(() -> new IOException(name + " has left the swarm"));
                 double computing =
@@ -175,8 +177,8 @@ public final class UnequalCommand extends BenchCommand {
                         "computing", computing,
                         "event loops", eventLoops,
                         "the rest", Math.max(0, used - computing - eventLoops),
-                        "tokens/s", node.findPath("tokens_per_second_alone").asDouble(0),
-                        "layers", layers(node.path("layers")));
+                        "tokens/s", node.resources().tokensPerSecondAlone(),
+                        "layers", layers(node.layers()));
             }
             double predicted = plan.has("load")
                     ? plan.at("/load/tokens_per_second").asDouble()
@@ -189,18 +191,16 @@ public final class UnequalCommand extends BenchCommand {
         }
     }
 
-    private static List<JsonNode> nodes(JsonNode page) {
-        return page.path("nodes")
-                .valueStream()
-                .filter(node -> node.path("role").asString("").equals("node"))
+    private static List<ModelStatus.Node> nodes(JsonNode page) {
+        return OrderCodec.read(ModelStatus.class, page).nodes().stream()
+                .filter(node -> node.role().equals("node"))
                 .toList();
     }
 
-    private static String layers(JsonNode ranges) {
+    private static String layers(List<List<Integer>> ranges) {
         return ranges.isEmpty()
                 ? "-"
-                : ranges.at("/0/0").asInt() + "-"
-                        + ranges.path(ranges.size() - 1).path(1).asInt();
+                : ranges.getFirst().getFirst() + "-" + ranges.getLast().getLast();
     }
 
     private List<ComputeTime.Spent> spent() {

@@ -5,8 +5,6 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Verdict;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.serving.Users;
 import shoal.verticles.api.http.ApiException;
@@ -18,13 +16,10 @@ import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.proof.ProofJson;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.json.JsonMapper;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes that tell what a swarm consists of. */
 final class ClusterInfoRoutes {
-    private static final JsonMapper JSON = JsonMapper.builder().build();
     private static final int MAX_SEQUENCES = 65_536;
     private static final int MAX_PROOF_TOKENS = 256;
 
@@ -52,9 +47,8 @@ final class ClusterInfoRoutes {
      * @param user whose prompts alone are shown
      * @param leader null unless this coordinator leads
      */
-    static ObjectNode nodes(
-            StatusMessage.SwarmState state, ClusterStateView view, String user, @Nullable NodeId leader) {
-        return (ObjectNode) OrderCodec.json(new ModelStatus(
+    static JsonNode nodes(StatusMessage.SwarmState state, ClusterStateView view, String user, @Nullable NodeId leader) {
+        return OrderCodec.json(new ModelStatus(
                 state.model(),
                 state.ready(),
                 state.ready() ? null : view.spell(state.trouble()),
@@ -113,10 +107,6 @@ final class ClusterInfoRoutes {
                 ProofJson.write(verdict));
     }
 
-    static ObjectNode plan(StatusMessage.PlanReply plan) {
-        return JSON.valueToTree(plan.report());
-    }
-
     /** @throws ApiException for a field that is wrong */
     static ProofMessage.AskProof askProof(ObjectNode body, String user) {
         JsonNode prompt = body.path("prompt");
@@ -131,62 +121,5 @@ final class ClusterInfoRoutes {
             throw ApiException.refused("tokens is " + tokens + ", allowed are 1.." + MAX_PROOF_TOKENS);
         }
         return new ProofMessage.AskProof(prompt.asString(), tokens.asInt(), user);
-    }
-
-    static ObjectNode proof(ProofMessage.Proof proof) {
-        ObjectNode json = JSON.createObjectNode()
-                .put("model", proof.model())
-                .put("model_root", proof.modelRoot().toHex())
-                .put("unsplit", proof.unsplit())
-                .put("cluster", proof.cluster());
-        proof.bootstrap().forEach(json.putArray("bootstrap")::add);
-        ArrayNode files = json.putArray("files");
-        for (ProofMessage.ProvenFile file : proof.files()) {
-            ObjectNode entry = files.addObject().put("name", file.name());
-            entry.set("layers", layers(file.layers()));
-            entry.put("pieces_root", file.piecesRoot().toHex())
-                    .put("info_hash", file.infoHash().toHex())
-                    .put("size", file.size());
-            ArrayNode nodes = entry.putArray("nodes");
-            file.nodes().forEach(node -> nodes.add(node.toHex()));
-        }
-        ArrayNode stages = json.putArray("stages");
-        for (ProofMessage.ProvenStage stage : proof.stages()) {
-            ObjectNode entry = stages.addObject().put("node", stage.node().toHex());
-            entry.set("layers", layers(stage.layers()));
-            entry.put("loaded", stage.loaded())
-                    .put("tokens_in", stage.tokensIn())
-                    .put("hash_in", hex(stage.hashIn()))
-                    .put("tokens_out", stage.tokensOut())
-                    .put("hash_out", hex(stage.hashOut()))
-                    .put("trouble", stage.trouble());
-        }
-        ArrayNode helpers = json.putArray("helpers");
-        for (ProofMessage.ProvenHelp helper : proof.helpers()) {
-            ObjectNode entry = helpers.addObject()
-                    .put("node", helper.member().node().toHex())
-                    .put("leader", helper.leader().toHex())
-                    .put("state", helper.member().part().text())
-                    .put("share", helper.member().share())
-                    .put("trouble", helper.member().trouble());
-            entry.set("layers", layers(helper.layers()));
-            entry.putArray("tokens_by_leader")
-                    .add(helper.byLeader().least())
-                    .add(helper.byLeader().most());
-            entry.putArray("tokens_by_helper")
-                    .add(helper.byHelper().least())
-                    .add(helper.byHelper().most());
-        }
-        proof.promptTokens().forEach(json.putArray("prompt_tokens")::add);
-        proof.tokens().forEach(json.putArray("tokens")::add);
-        return json.put("trouble", proof.trouble());
-    }
-
-    private static @Nullable String hex(@Nullable Hash256 hash) {
-        return hash == null ? null : hash.toHex();
-    }
-
-    private static ArrayNode layers(LayerRange layers) {
-        return JSON.createArrayNode().add(layers.first()).add(layers.last());
     }
 }

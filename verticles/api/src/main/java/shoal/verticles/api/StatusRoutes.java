@@ -158,7 +158,7 @@ record StatusRoutes(
         atCoordinator(
                 request,
                 here -> here.ask(BusAddresses.PLAN, wish)
-                        .onSuccess(plan -> JsonResponses.write(request, 200, ClusterInfoRoutes.plan(plan))));
+                        .onSuccess(plan -> JsonResponses.write(request, 200, OrderCodec.json(plan.report()))));
     }
 
     private void proof(RoutingContext request) {
@@ -175,7 +175,7 @@ record StatusRoutes(
                                 BusAddresses.PROOF,
                                 ClusterInfoRoutes.askProof(
                                         body, models.clusterView().user(request))))
-                        .onSuccess(proof -> JsonResponses.write(request, 200, ClusterInfoRoutes.proof(proof))));
+                        .onSuccess(proof -> JsonResponses.write(request, 200, OrderCodec.json(proof))));
     }
 
     private Future<?> evidence(RoutingContext request) {

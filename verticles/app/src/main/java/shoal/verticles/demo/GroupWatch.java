@@ -11,7 +11,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.ModelStatus;
+import shoal.verticles.order.ModelStatus.Member;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Asks a coordinator's HTTP API about the group of its only stage. */
@@ -21,9 +23,6 @@ final class GroupWatch {
     private static final Set<String> LINKED = Set.of("leading", "helping", "waiting");
 
     private final String api;
-
-    /** @param share of a token at present, 0 to 1 */
-    record Member(String node, boolean linked, double share, long tokens) {}
 
     /** @param members the leader first; none without a group */
     record Group(List<Member> members, int exchanges, double exchangeMillis) {
@@ -55,7 +54,10 @@ final class GroupWatch {
     Group awaitMembers(int count) throws IOException {
         while (true) {
             Group group = look();
-            if (group.members().stream().filter(Member::linked).count() == count) {
+            if (group.members().stream()
+                            .filter(member -> LINKED.contains(member.state()))
+                            .count()
+                    == count) {
                 return group;
             }
             try {
@@ -77,18 +79,10 @@ final class GroupWatch {
         proof.getResponseCode();
         proof.disconnect();
         try (InputStream in = open("/shoal/nodes").getInputStream()) {
-            JsonNode group = JsonMapper.shared().readTree(in).path("groups").path(0);
-            return new Group(
-                    group.path("members")
-                            .valueStream()
-                            .map(member -> new Member(
-                                    member.path("node").asString(),
-                                    LINKED.contains(member.path("state").asString()),
-                                    member.path("share").asDouble(),
-                                    member.path("tokens").asLong()))
-                            .toList(),
-                    group.path("exchanges").asInt(0),
-                    group.path("exchange_ms").asDouble(0));
+            return OrderCodec.read(ModelStatus.class, JsonMapper.shared().readTree(in)).groups().stream()
+                    .findFirst()
+                    .map(group -> new Group(group.members(), group.exchanges(), group.exchangeMs()))
+                    .orElse(new Group(List.of(), 0, 0));
         }
     }
 

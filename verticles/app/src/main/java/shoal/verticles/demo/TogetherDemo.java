@@ -16,6 +16,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.ModelStatus;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -198,7 +199,7 @@ public final class TogetherDemo {
                 rate,
                 answers.stream().allMatch(each -> each.tokens().equals(shown.tokens())),
                 machines.size() - 1 - after.helpersSince(before),
-                after.members().stream().map(GroupWatch.Member::share).toList());
+                after.members().stream().map(ModelStatus.Member::share).toList());
     }
 
     /** Generates until the machines' JIT compilers are mostly done. A group waits for each member that loses its core to one. */

@@ -14,12 +14,14 @@ import java.util.concurrent.TimeUnit;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.bus.ProofMessage.Proof;
 import shoal.verticles.cli.common.CommandFactory;
 import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.swarm.SwarmChecks;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lab.Run;
+import shoal.verticles.order.OrderCodec;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -127,7 +129,7 @@ final class PlanAndProofChecks {
     /** A coordinator that tells what is not so. */
     private static void inventions(JsonNode proof, String bootstrap) {
         var first = List.of(Endpoint.parse(bootstrap));
-        try (var probe = new SwarmProbe(Environment.ofProcess(), null, "a test")) {
+        try (var probe = new SwarmProbe(Environment.ofProcess(), null, "a test", _ -> null)) {
             assertEquals(List.of(), wrong(probe, first, proof));
             ObjectNode noFile = (ObjectNode) proof.deepCopy();
             ((ObjectNode) noFile.path("files").get(1)).put("pieces_root", "ab".repeat(32));
@@ -141,7 +143,7 @@ final class PlanAndProofChecks {
     }
 
     private static List<String> wrong(SwarmProbe probe, List<Endpoint> first, JsonNode proof) {
-        var checks = new SwarmChecks(proof, new Random(5));
+        var checks = new SwarmChecks(OrderCodec.read(Proof.class, proof), new Random(5));
         checks.filesAndRecords(probe, first);
         return checks.rows().stream()
                 .filter(row -> !row.ok())

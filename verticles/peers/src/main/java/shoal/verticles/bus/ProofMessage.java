@@ -4,8 +4,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Verdict;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
 /** The messages within a process about audits and proofs. */
@@ -43,19 +41,18 @@ public interface ProofMessage {
     record AskProof(String prompt, int tokens, String user) {}
 
     /**
-     * What the swarm consists of, and what its stages noted of one generation.
+     * The answer at {@code /v1/shoal/proof}: what the swarm consists of, and what its stages noted of one generation. Ids and hashes are in
+     * hex, and a range is its two ends.
      *
      * @param modelRoot pieces root of the whole model
      * @param unsplit whether all shards are cut from the one file of the whole model
      * @param bootstrap addresses of members of the DHT
-     * @param files what the model consists of
-     * @param stages in order; receipts of one that did not tell are missing
      * @param tokens that were generated
      * @param trouble why there is no generation, else empty
      */
     record Proof(
             String model,
-            Hash256 modelRoot,
+            String modelRoot,
             boolean unsplit,
             String cluster,
             List<String> bootstrap,
@@ -68,27 +65,30 @@ public interface ProofMessage {
 
     /** A file of the model, and the nodes that should have its layers loaded. */
     record ProvenFile(
-            String name, LayerRange layers, Hash256 piecesRoot, Hash256 infoHash, long size, List<NodeId> nodes) {}
+            String name, List<Integer> layers, String piecesRoot, String infoHash, long size, List<String> nodes) {}
 
     /**
      * What a helper and its leader counted during the generation. They are asked at slightly different times while other work may go on, so
      * each count is a range.
-     *
-     * @param member as it was afterwards
      */
     record ProvenHelp(
-            LayerRange layers, NodeId leader, StatusMessage.GroupMember member, Rise byLeader, Rise byHelper) {
-        public record Rise(long least, long most) {}
-    }
+            String node,
+            String leader,
+            String state,
+            double share,
+            String trouble,
+            List<Integer> layers,
+            List<Long> tokensByLeader,
+            List<Long> tokensByHelper) {}
 
-    /** One stage and its note. */
+    /** One stage and its note. The hashes are null if it has noted nothing. */
     record ProvenStage(
-            NodeId node,
-            LayerRange layers,
+            String node,
+            List<Integer> layers,
             boolean loaded,
             long tokensIn,
-            @Nullable Hash256 hashIn,
+            @Nullable String hashIn,
             long tokensOut,
-            @Nullable Hash256 hashOut,
+            @Nullable String hashOut,
             String trouble) {}
 }

@@ -6,6 +6,7 @@ import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
 import shoal.codec.internal.residency.RequestStatus;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -23,7 +24,7 @@ public final class JsonResponses {
     }
 
     /** After {@link #pad} the status is 200 already, and only the body can tell an error. */
-    public static void write(RoutingContext request, int status, ObjectNode json) {
+    public static void write(RoutingContext request, int status, JsonNode json) {
         if (open(request.response(), status)) {
             Buffer body = EVENTS.equals(request.response().headers().get("Content-Type"))
                     ? Buffer.buffer("event: error\ndata: " + json + "\n\n")

@@ -42,20 +42,13 @@ public final class RequestStatusJson {
         if (!line.startsWith(":{")) {
             return null;
         }
-        JsonNode json = JsonMapper.shared().readTree(line.substring(1));
+        ModelLoad.Cause cause =
+                OrderCodec.read(ModelLoad.Cause.class, JsonMapper.shared().readTree(line.substring(1)));
         return Stream.of(RequestStatus.Kind.values())
-                .filter(kind -> kind.name().equalsIgnoreCase(json.path("kind").asString("")))
+                .filter(kind -> kind.name().equalsIgnoreCase(cause.kind()))
                 .findFirst()
                 .map(kind -> new RequestStatus(
-                        kind,
-                        json.path("model").asString(""),
-                        json.path("names")
-                                .valueStream()
-                                .map(name -> name.asString(""))
-                                .toList(),
-                        json.path("count").asInt(-1),
-                        json.path("detail").asString(""),
-                        json.path("alternative").asString("")))
+                        kind, cause.model(), cause.names(), cause.count(), cause.detail(), cause.alternative()))
                 .orElse(null);
     }
 }

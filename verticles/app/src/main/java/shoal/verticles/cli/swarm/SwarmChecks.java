@@ -5,7 +5,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
-import java.util.stream.StreamSupport;
+import java.util.stream.Stream;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -14,13 +14,16 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.dht.DhtKeys;
+import shoal.verticles.bus.ProofMessage.Proof;
+import shoal.verticles.bus.ProofMessage.ProvenFile;
+import shoal.verticles.bus.ProofMessage.ProvenHelp;
+import shoal.verticles.bus.ProofMessage.ProvenStage;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.peer.PeerRefusedException;
-import tools.jackson.databind.JsonNode;
 
 /** Checks a coordinator's account of its swarm against what the peers show, row by row. */
 public final class SwarmChecks {
-    private final JsonNode proof;
+    private final Proof proof;
     private final RandomGenerator random;
     private final List<Row> rows = new ArrayList<>();
 
@@ -32,8 +35,7 @@ public final class SwarmChecks {
      */
     public record Row(String check, String what, boolean ok, String found) {}
 
-    /** @param proof the coordinator's answer to {@code POST /v1/shoal/proof} */
-    public SwarmChecks(JsonNode proof, RandomGenerator random) {
+    public SwarmChecks(Proof proof, RandomGenerator random) {
         this.proof = proof;
         this.random = random;
     }
@@ -55,22 +57,18 @@ public final class SwarmChecks {
     public void filesAndRecords(SwarmProbe probe, List<Endpoint> first) {
         var inDht = new ArrayList<Row>();
         Set<Hash256> seen = new HashSet<>();
-        for (JsonNode file : proof.path("files")) {
-            Hash256 root = Hash256.parse(file.path("pieces_root").asString());
-            LayerRange layers = layers(file);
-            String name = file.path("name").asString();
+        for (ProvenFile file : proof.files()) {
+            Hash256 root = Hash256.parse(file.piecesRoot());
+            LayerRange layers = layers(file.layers());
+            String name = file.name();
             try {
                 List<Contact> seeders = probe.providers(first, DhtKeys.file(root));
                 if (seen.add(root)) {
-                    String what = proof.path("unsplit").asBoolean()
-                            ? proof.path("model").asString()
-                            : name;
+                    String what = proof.unsplit() ? proof.model() : name;
                     inDht.add(new Row("DHT", what, !seeders.isEmpty(), records(seeders)));
                     copies(probe, what, root, seeders);
                 }
-                List<Contact> ready = probe.providers(
-                        first,
-                        DhtKeys.layers(Hash256.parse(proof.path("model_root").asString()), layers));
+                List<Contact> ready = probe.providers(first, DhtKeys.layers(Hash256.parse(proof.modelRoot()), layers));
                 inDht.add(withOwner(file, layers, ready));
             } catch (PeerRefusedException unreachable) {
                 inDht.add(new Row("DHT", name, false, "the DHT cannot be asked: " + unreachable.getMessage()));
@@ -110,11 +108,11 @@ public final class SwarmChecks {
                                         .toList());
     }
 
-    private static Row withOwner(JsonNode file, LayerRange layers, List<Contact> ready) {
+    private static Row withOwner(ProvenFile file, LayerRange layers, List<Contact> ready) {
         Set<NodeId> announced = new HashSet<>();
         ready.forEach(contact -> announced.add(contact.id()));
-        var missing = StreamSupport.stream(file.path("nodes").spliterator(), false)
-                .map(node -> NodeId.parse(node.asString()))
+        var missing = file.nodes().stream()
+                .map(NodeId::parse)
                 .limit(1) // The other nodes may still be loading.
                 .filter(node -> !announced.contains(node))
                 .map(NodeId::toShortHex)
@@ -128,60 +126,59 @@ public final class SwarmChecks {
                         : "no record of " + String.join(", ", missing) + "; " + records(ready));
     }
 
-    private static LayerRange layers(JsonNode entry) {
-        return new LayerRange(
-                entry.path("layers").path(0).asInt(),
-                entry.path("layers").path(1).asInt());
+    private static LayerRange layers(List<Integer> ends) {
+        return new LayerRange(ends.getFirst(), ends.getLast());
     }
 
     // -------------------------------------------------------------------------------------- loaded, and used
 
     /** Checks that each node itself reports its layers as loaded. */
     void loaded() {
-        for (JsonNode stage : proof.path("stages")) {
-            boolean loaded = stage.path("loaded").asBoolean();
+        for (ProvenStage stage : proof.stages()) {
+            boolean loaded = stage.loaded();
             row(
                     "loaded",
-                    "layers " + layers(stage),
+                    "layers " + layers(stage.layers()),
                     loaded,
-                    shortened(stage) + (loaded ? " has them loaded" : " does not have them loaded"));
+                    shortened(stage.node()) + (loaded ? " has them loaded" : " does not have them loaded"));
         }
     }
 
-    private static String shortened(JsonNode stage) {
-        return NodeId.parse(stage.path("node").asString()).toShortHex();
+    private static String shortened(String node) {
+        return NodeId.parse(node).toShortHex();
     }
 
     /** Checks that all tokens passed each stage, and that each stage got exactly what the one before it sent. */
     void generation() {
-        int prompt = proof.path("prompt_tokens").size();
-        int generated = proof.path("tokens").size();
-        String trouble = proof.path("trouble").asString("");
+        int prompt = proof.promptTokens().size();
+        int generated = proof.tokens().size();
+        String trouble = proof.trouble();
         row(
                 "generation",
-                proof.path("model").asString(),
+                proof.model(),
                 trouble.isEmpty() && generated > 0,
                 trouble.isEmpty() ? prompt + " tokens of a prompt, " + generated + " generated" : trouble);
         long expected = prompt + generated - 1L;
-        JsonNode stages = proof.path("stages");
+        List<ProvenStage> stages = proof.stages();
         for (int i = 0; i < stages.size(); i++) {
-            JsonNode stage = stages.get(i);
-            String own = stage.path("trouble").asString("");
+            ProvenStage stage = stages.get(i);
+            String own = stage.trouble();
             if (!own.isEmpty()) {
-                row("stages", "layers " + layers(stage), false, shortened(stage) + ": " + own);
+                row("stages", "layers " + layers(stage.layers()), false, shortened(stage.node()) + ": " + own);
                 continue;
             }
             boolean last = i == stages.size() - 1;
-            long in = stage.path("tokens_in").asLong();
-            String hashIn = stage.path("hash_in").asString("");
+            long in = stage.tokensIn();
+            String hashIn = String.valueOf(stage.hashIn());
+            String hashOut = String.valueOf(stage.hashOut());
+            // The first stage gets the prompt, and all generated tokens but the last.
             String before = i == 0
-                    ? hashOfIds(expected)
-                    : stages.get(i - 1).path("hash_out").asString("");
+                    ? hashOf(Stream.concat(proof.promptTokens().stream(), proof.tokens().stream())
+                            .limit(Math.max(0, expected)))
+                    : stages.get(i - 1).hashOut();
             boolean got = in == expected && hashIn.equals(before);
-            boolean gave = !last
-                    || stage.path("tokens_out").asLong() == generated
-                            && stage.path("hash_out").asString("").equals(hashOfSampled());
-            String found = in + " tokens in, " + stage.path("tokens_out").asLong() + " out";
+            boolean gave = !last || stage.tokensOut() == generated && hashOut.equals(hashOf(proof.tokens().stream()));
+            String found = in + " tokens in, " + stage.tokensOut() + " out";
             String wrong = in != expected
                     ? " instead of " + expected
                     : !hashIn.equals(before)
@@ -190,15 +187,10 @@ public final class SwarmChecks {
                             : !gave ? "; what it sampled is not what the coordinator got" : "";
             row(
                     "stages",
-                    "layers " + layers(stage),
+                    "layers " + layers(stage.layers()),
                     got && gave,
-                    shortened(stage) + ": " + found + wrong
-                            + (got && gave
-                                    ? ", " + hashIn.substring(0, 8) + " → "
-                                            + stage.path("hash_out")
-                                                    .asString("")
-                                                    .substring(0, 8)
-                                    : ""));
+                    shortened(stage.node()) + ": " + found + wrong
+                            + (got && gave ? ", " + hashIn.substring(0, 8) + " → " + hashOut.substring(0, 8) : ""));
         }
         if (stages.isEmpty()) {
             row("stages", "", false, "the coordinator names none");
@@ -207,29 +199,19 @@ public final class SwarmChecks {
 
     /** Checks that each helper is linked, and has itself counted the tokens that its leader counts for it. */
     void groups() {
-        for (JsonNode helper : proof.path("helpers")) {
-            String what = "layers " + layers(helper);
-            String who = shortened(helper) + " for "
-                    + NodeId.parse(helper.path("leader").asString()).toShortHex() + ": ";
-            String state = helper.path("state").asString();
-            JsonNode credited = helper.path("tokens_by_leader");
-            JsonNode own = helper.path("tokens_by_helper");
-            long tokens = credited.path(0).asLong();
+        for (ProvenHelp helper : proof.helpers()) {
+            String what = "layers " + layers(helper.layers());
+            String who = shortened(helper.node()) + " for " + shortened(helper.leader()) + ": ";
+            String state = helper.state();
+            List<Long> credited = helper.tokensByLeader();
+            List<Long> own = helper.tokensByHelper();
+            long tokens = credited.getFirst();
             if (state.equals("unlinked")) {
-                row(
-                        "groups",
-                        what,
-                        false,
-                        who + "not linked; " + helper.path("trouble").asString());
+                row("groups", what, false, who + "not linked; " + helper.trouble());
             } else if (state.equals("fetching")) {
                 row("groups", what, true, who + "it still fetches its rows");
-            } else if (tokens > own.path(1).asLong()
-                    || own.path(0).asLong() > credited.path(1).asLong()) {
-                row(
-                        "groups",
-                        what,
-                        false,
-                        who + "it counts " + own.path(0).asLong() + " tokens, and the leader " + tokens);
+            } else if (tokens > own.getLast() || own.getFirst() > credited.getLast()) {
+                row("groups", what, false, who + "it counts " + own.getFirst() + " tokens, and the leader " + tokens);
             } else if (tokens <= 0) {
                 row("groups", what, true, who + "linked, but the leader gave it no rows");
             } else {
@@ -238,28 +220,14 @@ public final class SwarmChecks {
                         what,
                         true,
                         who + tokens + " tokens, and its own count agrees; its share is now "
-                                + Math.round(100 * helper.path("share").asDouble()) + " %");
+                                + Math.round(100 * helper.share()) + " %");
             }
         }
     }
 
-    /** Hashes the ids that the first stage gets: the prompt, and all generated tokens but the last. */
-    private String hashOfIds(long count) {
+    private static String hashOf(Stream<Integer> tokens) {
         var bytes = new ByteWriter();
-        int written = 0;
-        for (String key : List.of("prompt_tokens", "tokens")) {
-            for (JsonNode token : proof.path(key)) {
-                if (written++ < count) {
-                    bytes.putInt(token.asInt());
-                }
-            }
-        }
-        return Hash256.sha256(bytes.toBytes()).toHex();
-    }
-
-    private String hashOfSampled() {
-        var bytes = new ByteWriter();
-        proof.path("tokens").forEach(token -> bytes.putInt(token.asInt()));
+        tokens.forEach(bytes::putInt);
         return Hash256.sha256(bytes.toBytes()).toHex();
     }
 }

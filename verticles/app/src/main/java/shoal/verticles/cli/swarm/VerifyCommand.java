@@ -19,6 +19,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.MachineNames;
+import shoal.verticles.bus.ProofMessage.Proof;
+import shoal.verticles.bus.ProofMessage.ProvenStage;
 import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
@@ -30,7 +32,7 @@ import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.machine.client.AdminClient;
-import tools.jackson.databind.JsonNode;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Verifies a swarm: its files, the DHT, the loaded layers, and a generation through every stage. */
@@ -94,15 +96,18 @@ public final class VerifyCommand implements Callable<Integer> {
         var random = new SecureRandom();
         byte[] nonce = new byte[6];
         random.nextBytes(nonce); // No stage has this prompt in its prefix cache, so each must compute all of it.
-        JsonNode proof = page.post(
-                "proof",
-                JsonMapper.shared()
-                        .createObjectNode()
-                        .put("prompt", HexFormat.of().formatHex(nonce) + " Once upon a time")
-                        .put("tokens", tokens));
+        Proof proof = OrderCodec.read(
+                Proof.class,
+                page.post(
+                        "proof",
+                        JsonMapper.shared()
+                                .createObjectNode()
+                                .put("prompt", HexFormat.of().formatHex(nonce) + " Once upon a time")
+                                .put("tokens", tokens)));
         var checks = new SwarmChecks(proof, random);
         // Members answer only members, so the probe acts for this machine.
-        MachineStore own = door.machineAmong(proof.path("stages").findValuesAsString("node"))
+        MachineStore own = door.machineAmong(
+                        proof.stages().stream().map(ProvenStage::node).toList())
                 .orElse(null);
         ClusterSecret secret = secretOption.read();
         try (var probe = new SwarmProbe(
@@ -124,16 +129,13 @@ public final class VerifyCommand implements Callable<Integer> {
                 : CommandLine.ExitCode.SOFTWARE;
     }
 
-    private List<Endpoint> firstPeers(JsonNode proof, @Nullable MachineStore own) throws IOException {
+    private List<Endpoint> firstPeers(Proof proof, @Nullable MachineStore own) throws IOException {
         if (!bootstrap.isEmpty()) {
             return bootstrap.stream().map(Endpoint::parse).toList();
         }
         return own != null
                 ? List.of(AdminClient.address(own.path()))
-                : proof.path("bootstrap")
-                        .valueStream()
-                        .map(each -> Endpoint.parse(each.asString()))
-                        .toList();
+                : proof.bootstrap().stream().map(Endpoint::parse).toList();
     }
 
     private int check(Path proof) throws IOException {
@@ -154,15 +156,15 @@ public final class VerifyCommand implements Callable<Integer> {
         return CommandLine.ExitCode.OK;
     }
 
-    private void print(JsonNode proof, List<SwarmChecks.Row> rows, MachineNames names) {
+    private void print(Proof proof, List<SwarmChecks.Row> rows, MachineNames names) {
         var out = new PrintStream(environment.out(), true, StandardCharsets.UTF_8);
         long wrong = rows.stream().filter(row -> !row.ok()).count();
         if (jsonOption.isJson()) {
             Map<String, Object> all = new LinkedHashMap<>();
             all.put("ok", wrong == 0);
-            all.put("model", proof.path("model").asString());
+            all.put("model", proof.model());
             all.put("rows", rows);
-            all.put("tokens", proof.path("tokens"));
+            all.put("tokens", proof.tokens());
             out.println(JsonMapper.shared().writeValueAsString(all));
             return;
         }
@@ -180,8 +182,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         out.println(
                 wrong == 0
-                        ? "all " + rows.size() + " checks of "
-                                + proof.path("model").asString() + " passed"
+                        ? "all " + rows.size() + " checks of " + proof.model() + " passed"
                         : wrong + " of " + rows.size() + " checks failed");
     }
 }

@@ -13,6 +13,8 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
+import shoal.verticles.bus.ProofMessage.Proof;
+import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -91,7 +93,7 @@ class SwarmChecksTest {
     }
 
     private static List<SwarmChecks.Row> wrong(ObjectNode proof) {
-        var checks = new SwarmChecks(proof, new Random(1));
+        var checks = new SwarmChecks(OrderCodec.read(Proof.class, proof), new Random(1));
         checks.loaded();
         checks.generation();
         checks.groups();

@@ -14,6 +14,7 @@ import shoal.codec.serving.Pipeline;
 import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.bus.StatusMessage.GroupMember.Part;
+import shoal.verticles.order.ModelStatus;
 
 /** Joins what the members of each group have reported into one account of it. */
 public final class TensorParallelStatus {
@@ -106,9 +107,12 @@ public final class TensorParallelStatus {
                         .map(state -> state.members().get(helper))
                         .toList();
                 helpers.add(new ProofMessage.ProvenHelp(
-                        last.group().layers(),
-                        last.group().leader(),
-                        seen.getLast(),
+                        seen.getLast().node().toHex(),
+                        last.group().leader().toHex(),
+                        seen.getLast().part().text(),
+                        seen.getLast().share(),
+                        seen.getLast().trouble(),
+                        ModelStatus.range(last.group().layers()),
                         rise(seen, StatusMessage.GroupMember::tokens),
                         rise(seen, StatusMessage.GroupMember::ownTokens)));
             }
@@ -116,9 +120,9 @@ public final class TensorParallelStatus {
         return helpers;
     }
 
-    private static ProofMessage.ProvenHelp.Rise rise(
+    private static List<Long> rise(
             List<StatusMessage.GroupMember> seen, ToLongFunction<StatusMessage.GroupMember> count) {
         long[] counts = seen.stream().mapToLong(count).toArray();
-        return new ProofMessage.ProvenHelp.Rise(counts[2] - counts[1], counts[3] - counts[0]);
+        return List.of(counts[2] - counts[1], counts[3] - counts[0]);
     }
 }

@@ -27,6 +27,7 @@ import shoal.verticles.coordinator.groups.TensorParallelStatus;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.requests.EngineDriver;
+import shoal.verticles.order.ModelStatus;
 
 /** Has every stage note what goes through it while some tokens are generated, so that a client can see that they all took part. */
 public final class PipelineProof {
@@ -126,11 +127,11 @@ public final class PipelineProof {
             ModelManifest.Shard shard = hop.shard();
             files.add(new ProofMessage.ProvenFile(
                     shard.name(),
-                    shard.layers(),
-                    shard.piecesRoot(),
-                    shard.infoHash().hash(),
+                    ModelStatus.range(shard.layers()),
+                    shard.piecesRoot().toHex(),
+                    shard.infoHash().hash().toHex(),
                     shard.size(),
-                    List.of(hop.node().id())));
+                    List.of(hop.node().id().toHex())));
         }
         var stages = new ArrayList<ProofMessage.ProvenStage>();
         for (int stage = 0; stage < through.hops().size(); stage++) {
@@ -149,20 +150,20 @@ public final class PipelineProof {
                             .anyMatch(shard -> shard.layers().equals(hop.shard().layers())
                                     && shard.piecesRoot().equals(hop.shard().piecesRoot()));
             stages.add(new ProofMessage.ProvenStage(
-                    hop.node().id(),
-                    hop.shard().layers(),
+                    hop.node().id().toHex(),
+                    ModelStatus.range(hop.shard().layers()),
                     loaded,
                     receipt == null ? 0 : receipt.tokensIn(),
-                    receipt == null ? null : receipt.hashIn(),
+                    receipt == null ? null : receipt.hashIn().toHex(),
                     receipt == null ? 0 : receipt.tokensOut(),
-                    receipt == null ? null : receipt.hashOut(),
+                    receipt == null ? null : receipt.hashOut().toHex(),
                     told == null
                             ? "the node does not answer"
                             : receipt == null ? "the node noted nothing of this generation" : ""));
         }
         return new ProofMessage.Proof(
                 model.name(),
-                model.manifest().modelRoot(),
+                model.manifest().modelRoot().toHex(),
                 model.isUnsplit(),
                 profile.cluster().name(),
                 profile.bootstrapEndpoints().stream().map(Endpoint::toString).toList(),
