@@ -15,9 +15,6 @@ import shoal.codec.metainfo.TorrentLink;
 
 /** Reads a command's argument as a magnet link or a .torrent file, and holds the words on what {@code --public} shows to others. */
 public final class Links {
-    public static final String PUBLIC_HELP =
-            "Be a peer of torrent clients: use trackers and the Mainline DHT, where anybody sees this machine's address and the files' hashes.";
-
     public static final String WHAT_OTHERS_SEE =
             "Trackers, the DHT and every peer see this machine's address and which file it has or wants.";
 

@@ -260,9 +260,14 @@ public final class ProfileReader {
         return put(key, valueOf(typed, ruleOf(key).get("type")), origin);
     }
 
-    /** Sets a key, on behalf of an option by that name. */
-    public ProfileReader option(String option, String key, Object value) {
-        return put(key, JSON.valueToTree(value), option);
+    /** Sets a key, on behalf of an option by that name. @param value null if the option is not given */
+    public ProfileReader option(String option, String key, @Nullable Object value) {
+        return value == null ? this : put(key, JSON.valueToTree(value), option);
+    }
+
+    /** Turns a key on, if the option is given. Else the profile's own value holds. */
+    public ProfileReader flag(String option, String key, boolean isGiven) {
+        return option(option, key, isGiven ? true : null);
     }
 
     private ProfileReader put(String key, JsonNode value, String origin) {

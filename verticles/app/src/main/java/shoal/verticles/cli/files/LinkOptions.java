@@ -1,14 +1,14 @@
 package shoal.verticles.cli.files;
 
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import shoal.verticles.config.Links;
 import shoal.verticles.environment.Environment;
 
 /** How a model is fetched from a magnet link or a .torrent file. */
 public final class LinkOptions {
-    @Option(names = "--public", description = Links.PUBLIC_HELP)
-    private boolean isPublic;
+    @Mixin
+    private final PublicOption publicOption = new PublicOption();
 
     @Option(
             names = "--stall-seconds",
@@ -26,12 +26,8 @@ public final class LinkOptions {
         return new LinkAccess(
                 environment,
                 reader -> {
-                    if (isPublic) {
-                        reader.option("--public", "torrent.public", true);
-                    }
-                    if (stallSeconds != null) {
-                        reader.option("--stall-seconds", "torrent.stallSeconds", stallSeconds);
-                    }
+                    publicOption.applyTo(reader);
+                    reader.option("--stall-seconds", "torrent.stallSeconds", stallSeconds);
                 },
                 null,
                 true);

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.files;
 
 import java.util.List;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileException;
@@ -8,8 +9,8 @@ import shoal.verticles.config.ProfileReader;
 
 /** The options by which {@code seed} and {@code fetch} take part in a torrent's public swarm. */
 final class PublicOptions {
-    @Option(names = "--public", description = Links.PUBLIC_HELP)
-    private boolean isPublic;
+    @Mixin
+    private final PublicOption publicOption = new PublicOption();
 
     @Option(
             names = "--tracker",
@@ -27,14 +28,11 @@ final class PublicOptions {
             description = "With --public: TCP and UDP port for torrent clients; 0, the default, for any free one.")
     private int port;
 
-    @Option(
-            names = "--set",
-            paramLabel = "KEY=VALUE",
-            description = "Set any key of the profile, such as torrent.connections=50.")
-    private List<String> assignments = List.of();
+    @Mixin
+    private final SetOption set = new SetOption();
 
     boolean isPublic() {
-        return isPublic || assignments.contains("torrent.public=true");
+        return publicOption.isGiven() || set.assignments().contains("torrent.public=true");
     }
 
     void applyTo(ProfileReader settings) {
@@ -48,6 +46,6 @@ final class PublicOptions {
                     .option("--no-dht", "torrent.dht", !withoutDht)
                     .option("--torrent-port", "torrent.port", port);
         }
-        assignments.forEach(settings::set);
+        set.assignments().forEach(settings::set);
     }
 }

@@ -41,8 +41,8 @@ public final class TrackerCommand implements Callable<Integer> {
                     "A JSON profile, or tracker for the built-in one. With one, the files' hashes are remembered in its store.")
     private @Nullable Path config;
 
-    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")
-    private List<String> assignments = List.of();
+    @Mixin
+    private final SetOption set = new SetOption();
 
     @Option(
             names = "--listen-addr",
@@ -91,7 +91,7 @@ public final class TrackerCommand implements Callable<Integer> {
 
     private void seed(ProfileReader settings, Profile profile) throws IOException, InterruptedException {
         List<Path> files = SeedCommand.readable(environment, named);
-        boolean hasStore = config != null || assignments.stream().anyMatch(each -> each.startsWith("store.directory="));
+        boolean hasStore = config != null || set.has("store.directory");
         Path store = hasStore
                 ? profile.store().directoryPath()
                 : CommandPeer.passingDirectory(environment, "shoal-tracker-");
@@ -118,16 +118,12 @@ public final class TrackerCommand implements Callable<Integer> {
         if (config != null) {
             reader.file(config);
         }
-        if (host != null) {
-            reader.option("--listen-addr", "tracker.host", host);
-        }
-        if (port != null) {
-            reader.option("--port", "tracker.port", port);
-        }
+        reader.option("--listen-addr", "tracker.host", host);
+        reader.option("--port", "tracker.port", port);
         if (advertised != null) {
             reader.option("--advertise-addr", "quic.advertise", List.of(advertised));
         }
-        assignments.forEach(reader::set);
+        set.assignments().forEach(reader::set);
         return reader.option("tracker", "tracker.enabled", true);
     }
 }

@@ -91,11 +91,8 @@ public final class DoctorCommand implements Callable<Integer> {
     private static final long DISK_NEEDED = 64L << 20;
     private static final int BUFFER_BYTES = 1 << 16;
 
-    @Option(names = "--config", paramLabel = "FILE", description = "Look at this profile's directory and ports.")
-    private @Nullable Path config;
-
-    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")
-    private List<String> assignments = List.of();
+    @Mixin
+    private final RoleOptions options = new RoleOptions();
 
     @Option(
             names = "--bootstrap",
@@ -103,22 +100,7 @@ public final class DoctorCommand implements Callable<Integer> {
             description = "Also try the network, and the connections to and from this member of a cluster.")
     private @Nullable String bootstrap;
 
-    @Option(
-            names = "--relay",
-            paramLabel = "HOST[:PORT]",
-            description = "Ask this rendezvous what the network allows, without joining it.")
-    private @Nullable List<String> relays;
-
-    @Option(names = "--listen-addr", paramLabel = "HOST", description = "quic.host, as the node will get it.")
-    private @Nullable String listenAddress;
-
-    @Option(names = "--advertise-addr", paramLabel = "HOST[:PORT]", description = "quic.advertise, likewise.")
-    private @Nullable List<String> advertise;
-
-    @Option(names = "--cluster", paramLabel = "NAME", description = "cluster.name, likewise.")
-    private @Nullable String cluster;
-
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "cluster.secretFile, likewise.")
+    @Option(names = "--secret-file", paramLabel = "FILE", description = "cluster.secretFile: the cluster's secret.")
     private @Nullable String secretFile;
 
     @Mixin
@@ -164,17 +146,8 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        var reader = environment.profileReader();
-        if (config != null) {
-            reader.file(config);
-        }
-        RoleCommand.option(reader, "--listen-addr", "quic.host", listenAddress);
-        RoleCommand.option(reader, "--advertise-addr", "quic.advertise", advertise);
-        RoleCommand.option(reader, "--relay", "relay.use", relays);
-        RoleCommand.option(reader, "--cluster", "cluster.name", cluster);
-        RoleCommand.option(reader, "--secret-file", "cluster.secretFile", secretFile);
-        assignments.forEach(reader::set);
-        Profile profile = reader.read();
+        Profile profile =
+                options.read(environment, reader -> reader.option("--secret-file", "cluster.secretFile", secretFile));
         java();
         kernels();
         int beforeGpus = findings.size();

@@ -25,6 +25,6 @@ final class ExpertOptions {
         if (bytes != null) {
             reader.option("--expert-bytes", "compute.expertBytes", Amounts.bytes("--expert-bytes", bytes));
         }
-        RoleCommand.option(reader, "--hold-experts", "compute.holdExperts", held);
+        reader.option("--hold-experts", "compute.holdExperts", held);
     }
 }

@@ -26,10 +26,11 @@ import shoal.codec.base.NodeId;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.PublicOption;
+import shoal.verticles.cli.files.SetOption;
 import shoal.verticles.cli.machine.GpuOffer;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.DefaultStore;
-import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -134,14 +135,11 @@ final class MachineOptions {
     @Mixin
     private final ExpertOptions experts = new ExpertOptions();
 
-    @Option(names = "--public", description = Links.PUBLIC_HELP)
-    private boolean isPublic;
+    @Mixin
+    private final PublicOption publicOption = new PublicOption();
 
-    @Option(
-            names = "--set",
-            paramLabel = "KEY=VALUE",
-            description = "Set a profile key for this run. shoal config set keeps one.")
-    private List<String> assignments = List.of();
+    @Mixin
+    private final SetOption set = new SetOption();
 
     private List<String> notes = List.of();
     private Consumer<ProfileReader> keys = _ -> {};
@@ -315,7 +313,7 @@ final class MachineOptions {
         if (spec.commandLine().getParseResult().hasMatchedOption(MachineStore.IMPLICIT)) {
             words.add(MachineStore.IMPLICIT);
         }
-        if (!isPublic && agreedToPublic) {
+        if (!publicOption.isGiven() && agreedToPublic) {
             words.add("--public");
         }
         if (environment.log().askedLevel() instanceof String level) {
@@ -342,7 +340,7 @@ final class MachineOptions {
         if (!background) {
             notes.forEach(line -> Terminal.printWrapped(environment, line));
         }
-        if (!assignments.isEmpty() && !unattended) {
+        if (!set.assignments().isEmpty() && !unattended) {
             environment.println("--set holds for this run; shoal config set KEY VALUE keeps a setting.");
         }
     }
@@ -356,8 +354,7 @@ final class MachineOptions {
     }
 
     private int freeApiPort(Profile.Api api, boolean isSaved) {
-        boolean isChosen =
-                isSaved || port != null || assignments.stream().anyMatch(each -> each.startsWith("api.port="));
+        boolean isChosen = isSaved || port != null || set.has("api.port");
         var proxied = new ProxyPorts(environment.defaultStore().machineRoot());
         Set<Integer> avoided = isChosen ? new HashSet<>() : proxied.all(MachineStore.root(environment, store));
         if (api.proxyPort() instanceof Integer own) {
@@ -380,16 +377,13 @@ final class MachineOptions {
     }
 
     private void apply(ProfileReader reader) {
-        RoleCommand.option(reader, "--port", "api.port", port);
-        RoleCommand.option(reader, "--listen-addr", "quic.host", listenAddress);
-        RoleCommand.option(
-                reader,
-                "--advertise-addr",
-                "quic.advertise",
-                advertisedAddress == null ? null : List.of(advertisedAddress));
-        RoleCommand.option(reader, "--public", "torrent.public", isPublic ? true : null);
+        reader.option("--port", "api.port", port);
+        reader.option("--listen-addr", "quic.host", listenAddress);
+        reader.option(
+                "--advertise-addr", "quic.advertise", advertisedAddress == null ? null : List.of(advertisedAddress));
+        publicOption.applyTo(reader);
         experts.apply(reader);
-        for (String assignment : assignments) {
+        for (String assignment : set.assignments()) {
             String name = assignment.replaceFirst("(?s)=.*", "");
             reader.set(SettingNames.key(name) + assignment.substring(name.length()));
         }

@@ -1,7 +1,6 @@
 package shoal.verticles.cli.swarm;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -13,8 +12,8 @@ import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.PublicOption;
 import shoal.verticles.config.Amounts;
-import shoal.verticles.config.Links;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -27,50 +26,26 @@ public abstract class RoleCommand implements Callable<Integer> {
     private final Environment environment;
     private final Role role;
 
-    @Option(
-            names = "--config",
-            paramLabel = "FILE",
-            description = "A JSON profile, or a built-in one: node, coordinator or rendezvous.")
-    private @Nullable Path config;
-
-    @Option(names = "--set", paramLabel = "KEY=VALUE", description = "Override any key of the profile.")
-    private List<String> assignments = List.of();
-
-    @Option(names = "--listen-addr", paramLabel = "HOST", description = "quic.host: address to listen on.")
-    private @Nullable String listenAddress;
+    @Mixin
+    private final RoleOptions options = new RoleOptions();
 
     @Option(names = "--port", paramLabel = "N", description = "quic.port: UDP port, 0 for any free one.")
     private @Nullable String port;
 
     @Option(
-            names = "--advertise-addr",
-            paramLabel = "HOST[:PORT]",
-            description = "quic.advertise: where others reach this machine.")
-    private List<String> advertise = List.of();
-
-    @Option(
             names = "--bootstrap",
             paramLabel = "ADDRESS",
             description = "bootstrap: host:port, or a multiaddr whose port is read as QUIC's.")
-    private List<String> bootstrap = List.of();
-
-    @Option(
-            names = "--relay",
-            paramLabel = "HOST[:PORT]",
-            description = "relay.use: a rendezvous that both sides can reach, for machines behind routers.")
-    private List<String> relays = List.of();
-
-    @Option(names = "--cluster", paramLabel = "NAME", description = "cluster.name")
-    private @Nullable String cluster;
+    private @Nullable List<String> bootstrap;
 
     @Option(
             names = "--link",
             paramLabel = "LINK",
             description = "torrent.links: a magnet link or .torrent file to fetch the model from.")
-    private List<String> links = List.of();
+    private @Nullable List<String> links;
 
-    @Option(names = "--public", description = Links.PUBLIC_HELP)
-    private boolean isPublic;
+    @Mixin
+    private final PublicOption publicOption = new PublicOption();
 
     @Option(names = "--transport", paramLabel = "quic", description = "The transport; there is only quic.")
     private @Nullable String transport;
@@ -138,42 +113,18 @@ public abstract class RoleCommand implements Callable<Integer> {
     }
 
     private Profile profile() {
-        var reader = environment.profileReader();
-        if (config != null) {
-            reader.file(config);
-        }
-        option(reader, "--listen-addr", "quic.host", listenAddress);
-        if (port != null) {
-            reader.option("--port", "quic.port", number("--port", port));
-        }
-        if (!advertise.isEmpty()) {
-            reader.option("--advertise-addr", "quic.advertise", advertise);
-        }
-        if (!bootstrap.isEmpty()) {
-            reader.option("--bootstrap", "bootstrap", bootstrap);
-        }
-        if (!relays.isEmpty()) {
-            reader.option("--relay", "relay.use", relays);
-        }
-        option(reader, "--cluster", "cluster.name", cluster);
-        if (!links.isEmpty()) {
-            reader.option("--link", "torrent.links", links);
-        }
-        option(reader, "--public", "torrent.public", isPublic ? true : null);
-        apply(reader);
-        assignments.forEach(reader::set);
-        return reader.read();
+        return options.read(environment, reader -> {
+            reader.option("--port", "quic.port", number("--port", port))
+                    .option("--bootstrap", "bootstrap", bootstrap)
+                    .option("--link", "torrent.links", links);
+            publicOption.applyTo(reader);
+            apply(reader);
+        });
     }
 
-    static void option(ProfileReader reader, String option, String key, @Nullable Object value) {
-        if (value != null) {
-            reader.option(option, key, value);
-        }
-    }
-
-    static int number(String option, String value) {
+    static @Nullable Integer number(String option, @Nullable String value) {
         try {
-            return Integer.parseInt(value);
+            return value == null ? null : Integer.valueOf(value);
         } catch (NumberFormatException notANumber) {
             throw new ProfileException(option + " is '" + value + "', which is no whole number.");
         }
@@ -199,10 +150,8 @@ public abstract class RoleCommand implements Callable<Integer> {
 
         @Override
         void apply(ProfileReader reader) {
-            option(reader, "--seed-dir", "store.seedDirectory", seedDirectory);
-            if (tracker) {
-                reader.option("--tracker", "tracker.enabled", true);
-            }
+            reader.option("--seed-dir", "store.seedDirectory", seedDirectory);
+            reader.flag("--tracker", "tracker.enabled", tracker);
         }
     }
 
@@ -256,14 +205,14 @@ public abstract class RoleCommand implements Callable<Integer> {
                 paramLabel = "DIR",
                 arity = "1..*",
                 description = "store.lookIn: directories whose GGUF files are used before anything is fetched.")
-        private List<String> lookIn = List.of();
+        private @Nullable List<String> lookIn;
 
         @Option(
                 names = "--web-seed",
                 paramLabel = "URL",
                 arity = "1..*",
                 description = "torrent.webSeeds: web servers to fetch from as a last resort.")
-        private List<String> webSeeds = List.of();
+        private @Nullable List<String> webSeeds;
 
         Node(Environment environment) {
             super(environment, Role.NODE);
@@ -271,31 +220,19 @@ public abstract class RoleCommand implements Callable<Integer> {
 
         @Override
         void apply(ProfileReader reader) {
-            if (shardId != null) {
-                reader.option("--shard-id", "shard.id", number("--shard-id", shardId));
-            }
-            if (totalShards != null) {
-                reader.option("--total-shards", "shard.total", number("--total-shards", totalShards));
-            }
-            option(reader, "--shards-dir", "store.shardsDirectory", shardsDirectory);
-            option(reader, "--device", "compute.device", device);
-            option(reader, "--device-layers", "compute.deviceLayers", deviceLayers);
-            if (threads != null) {
-                reader.option("--threads", "compute.threads", number("--threads", threads));
-            }
+            reader.option("--shard-id", "shard.id", number("--shard-id", shardId));
+            reader.option("--total-shards", "shard.total", number("--total-shards", totalShards));
+            reader.option("--shards-dir", "store.shardsDirectory", shardsDirectory);
+            reader.option("--device", "compute.device", device);
+            reader.option("--device-layers", "compute.deviceLayers", deviceLayers);
+            reader.option("--threads", "compute.threads", number("--threads", threads));
             if (maxMemory != null) {
                 reader.option("--max-memory", "compute.memoryBytes", Amounts.bytes("--max-memory", maxMemory));
             }
             experts.apply(reader);
-            if (enableTorrent) {
-                reader.option("--enable-torrent", "torrent.enabled", true);
-            }
-            if (!lookIn.isEmpty()) {
-                reader.option("--look-in", "store.lookIn", lookIn);
-            }
-            if (!webSeeds.isEmpty()) {
-                reader.option("--web-seed", "torrent.webSeeds", webSeeds);
-            }
+            reader.flag("--enable-torrent", "torrent.enabled", enableTorrent);
+            reader.option("--look-in", "store.lookIn", lookIn);
+            reader.option("--web-seed", "torrent.webSeeds", webSeeds);
         }
     }
 
@@ -335,12 +272,10 @@ public abstract class RoleCommand implements Callable<Integer> {
 
         @Override
         void apply(ProfileReader reader) {
-            option(reader, "--model", "coordinator.model", model);
-            option(reader, "--mmproj", "coordinator.mmproj", mmproj);
-            option(reader, "--chat-template", "coordinator.chatTemplate", chatTemplate);
-            if (standby) {
-                reader.option("--standby", "coordinator.standby", true);
-            }
+            reader.option("--model", "coordinator.model", model);
+            reader.option("--mmproj", "coordinator.mmproj", mmproj);
+            reader.option("--chat-template", "coordinator.chatTemplate", chatTemplate);
+            reader.flag("--standby", "coordinator.standby", standby);
         }
     }
 }
