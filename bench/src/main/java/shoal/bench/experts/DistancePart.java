@@ -61,7 +61,7 @@ final class DistancePart implements Part {
             double[] trips = setup.tiny() ? new double[] {0, 2} : ROUND_TRIP_MILLIS;
             var overheads = new long[trips.length];
             for (int i = 0; i < trips.length; i++) {
-                var conditions = new Conditions(0, Math.round(trips[i] * 1e6 / 2), 0, 0);
+                var conditions = new Conditions(0, Math.round(trips[i] * 1e6 / 2), 0, 0, 0);
                 try (var path = new UdpPath(rig.address(), conditions, 1);
                         HolderRig.Link link = rig.connect(path.entrance())) {
                     double there = millis(rig, 3 * rounds, ids -> computeThere(rig, link, ids, row));

@@ -6,6 +6,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.time.InstantSource;
 import java.util.List;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Role;
@@ -44,7 +45,8 @@ final class LeanNode {
                     bus,
                     bootstrap.equals(FIRST) ? List.of() : List.of(Endpoint.parse(bootstrap)),
                     CLUSTER,
-                    Role.NODE);
+                    Role.NODE,
+                    InstantSource.system());
             vertx.deployVerticle(dht).await();
             vertx.setPeriodic(POLL_MILLIS, timer -> {
                 if (dht.contactCount() >= others) {

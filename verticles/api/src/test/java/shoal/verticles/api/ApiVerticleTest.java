@@ -49,6 +49,7 @@ import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
@@ -88,7 +89,22 @@ final class ApiVerticleTest {
                         QuicEndpoint.PROTOCOL)));
         var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
         FixedClusterState.answer(
-                bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
+                bus,
+                endpoint.nodeId(),
+                new StatusMessage.SwarmState(
+                        "m",
+                        facts,
+                        true,
+                        true,
+                        "",
+                        0,
+                        List.of(),
+                        false,
+                        ProofMessage.AuditState.NONE,
+                        List.of(),
+                        true,
+                        List.of(),
+                        Map.of()));
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started.complete(BusAddresses.generation(start.id()));
             return Future.succeededFuture(new JobMessage.GenerationAccepted(

@@ -33,6 +33,7 @@ import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -56,7 +57,13 @@ final class NamesTest {
             true,
             "",
             0,
-            List.of());
+            List.of(),
+            false,
+            ProofMessage.AuditState.NONE,
+            List.of(),
+            true,
+            List.of(),
+            Map.of());
 
     private final Vertx vertx = Vertx.vertx();
     private final HttpClient http = vertx.createHttpClient();
@@ -233,7 +240,20 @@ final class NamesTest {
     void withoutARosterNoNameIsDeniedUntilTheModelIsFound() {
         presets = Map.of();
         assertEquals(404, show("other").status);
-        state = new StatusMessage.SwarmState(null, null, false, false, "no model yet", 0, List.of());
+        state = new StatusMessage.SwarmState(
+                null,
+                null,
+                false,
+                false,
+                "no model yet",
+                0,
+                List.of(),
+                false,
+                ProofMessage.AuditState.NONE,
+                List.of(),
+                false,
+                List.of(),
+                Map.of());
         assertEquals(503, show("other").status);
     }
 

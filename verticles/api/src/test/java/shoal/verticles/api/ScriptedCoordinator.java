@@ -12,6 +12,7 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -31,6 +32,7 @@ import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
@@ -100,7 +102,22 @@ final class ScriptedCoordinator implements AutoCloseable {
         var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 2048, 512, "template", List.of("completion", "embedding", "rerank"));
         FixedClusterState.answer(
-                bus, endpoint.nodeId(), new StatusMessage.SwarmState("m", facts, true, true, "", 0, List.of()));
+                bus,
+                endpoint.nodeId(),
+                new StatusMessage.SwarmState(
+                        "m",
+                        facts,
+                        true,
+                        true,
+                        "",
+                        0,
+                        List.of(),
+                        false,
+                        ProofMessage.AuditState.NONE,
+                        List.of(),
+                        true,
+                        List.of(),
+                        Map.of()));
         bus.answerLocally(BusAddresses.WORK, _ -> Future.succeededFuture(StatusMessage.Work.NONE));
         bus.answerLocally(BusAddresses.START_GENERATION, this::generate);
         bus.answerLocally(BusAddresses.JOURNAL, _ -> Future.succeededFuture(new JobMessage.InJournal(null)));

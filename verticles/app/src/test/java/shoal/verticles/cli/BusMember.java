@@ -4,6 +4,7 @@ import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -58,7 +59,9 @@ final class BusMember implements AutoCloseable {
                         identity.nodeId(), name, "127.0.0.1", 5701, 0, members, secret, "127.0.0.1")));
         QuicEndpoint endpoint = await(QuicEndpoint.open(cluster.vertx(), identity, settings));
         CommandBus bus = CommandBus.install(cluster.vertx());
-        await(cluster.vertx().deployVerticle(new DhtVerticle(endpoint, bus, List.of(bootstrap), name, Role.CLIENT)));
+        await(cluster.vertx()
+                .deployVerticle(
+                        new DhtVerticle(endpoint, bus, List.of(bootstrap), name, Role.CLIENT, InstantSource.system())));
         return new BusMember(cluster, bus, endpoint);
     }
 

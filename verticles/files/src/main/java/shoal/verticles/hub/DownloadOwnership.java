@@ -32,10 +32,6 @@ public final class DownloadOwnership {
     private final HubSettings settings;
     private final @Nullable Path downloads;
 
-    public DownloadOwnership(Map<String, String> variables) {
-        this(new HubSettings(variables), null);
-    }
-
     DownloadOwnership(HubSettings settings) {
         this(settings, null);
     }

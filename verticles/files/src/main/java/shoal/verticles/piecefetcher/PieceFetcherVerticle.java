@@ -294,7 +294,8 @@ public final class PieceFetcherVerticle extends VerticleBase {
                 wanted.part() instanceof TransferMessage.Part.Ranges(List<ByteRange> some) ? some : List.of();
         if ((wanted.part() instanceof TransferMessage.Part.Header || !ranges.isEmpty())
                 && store.find(wanted.hash()).filter(StoredFile::isWhole).isEmpty()) {
-            new LocalFileFinder(store, settings.lookIn()).takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);
+            new LocalFileFinder(store, settings.lookIn(), List::of)
+                    .takeFromJoinedSet(wanted.name(), wanted.hash(), ranges);
         }
         Optional<StoredFile> found =
                 store.find(wanted.hash()).or(() -> store.find(new InfoHash(wanted.hash()), wanted.name()));

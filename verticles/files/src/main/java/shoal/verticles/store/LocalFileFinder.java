@@ -50,12 +50,10 @@ public final class LocalFileFinder {
     /** A file with pieces of the one that is wanted. @param checked whether they were hashed just now */
     record Match(Path path, FileFingerprint fingerprint, Bitfield pieces, boolean checked) {}
 
-    /** @param directories these are searched recursively; missing ones are ignored */
-    public LocalFileFinder(ModelFileStore store, List<Path> directories) {
-        this(store, directories, List::of);
-    }
-
-    /** @param files more GGUF files to look at, such as those of other programs */
+    /**
+     * @param directories these are searched recursively; missing ones are ignored
+     * @param files more GGUF files to look at, such as those of other programs
+     */
     public LocalFileFinder(ModelFileStore store, List<Path> directories, Supplier<List<Path>> files) {
         this.files = files;
         this.store = store;

@@ -48,7 +48,7 @@ class CongestionTest {
         tree.add(ByteBuffer.wrap(bytes), BlockHasher.plain());
         Metainfo file = Metainfo.of("shard-0.gguf", tree.finish());
         Peer.write(directory.resolve("seeder/shards/shard-0.gguf"), bytes);
-        var conditions = new Conditions(loss, roundTripMillis * 500_000L, BYTES_PER_SECOND, queueBytes);
+        var conditions = new Conditions(loss, roundTripMillis * 500_000L, 0, BYTES_PER_SECOND, queueBytes);
         for (String control : List.of("BBR", "CUBIC")) {
             System.setProperty(QuicEndpoint.CUBIC_PROPERTY, String.valueOf(control.equals("CUBIC")));
             try (Peer seeder = new Peer(directory.resolve("seeder"), "0.0.0.0", Role.NODE, List.of());

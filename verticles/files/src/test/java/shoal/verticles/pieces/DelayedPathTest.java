@@ -61,7 +61,7 @@ class DelayedPathTest {
         Metainfo file = Metainfo.of("shard-0.gguf", tree.finish());
         Path seeds = directory.resolve("seeder/shards");
         Peer.write(seeds.resolve("shard-0.gguf"), bytes);
-        var conditions = new Conditions(loss, ROUND_TRIP_MILLIS * 500_000L, BYTES_PER_SECOND, QUEUE_BYTES);
+        var conditions = new Conditions(loss, ROUND_TRIP_MILLIS * 500_000L, 0, BYTES_PER_SECOND, QUEUE_BYTES);
         try (Peer seeder = new Peer(directory.resolve("seeder"), "0.0.0.0", Role.NODE, List.of());
                 UdpPath path = new UdpPath(
                         new Endpoint("127.0.0.1", seeder.endpoint.bound().port()), conditions, 1);

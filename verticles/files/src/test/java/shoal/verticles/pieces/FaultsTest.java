@@ -174,7 +174,7 @@ class FaultsTest {
         Metainfo file = metainfo("shard-0.gguf", bytes);
         Peer.write(directory.resolve("seeds/shard-0.gguf"), bytes);
         Peer origin = peer("origin", Role.RENDEZVOUS, List.of(), "store.seedDirectory=" + directory.resolve("seeds"));
-        UdpPath path = open(new UdpPath(origin.endpoint.bound(), new Conditions(0, 5 * 1_000_000, 8 * MIB, MIB), 3));
+        UdpPath path = open(new UdpPath(origin.endpoint.bound(), new Conditions(0, 5 * 1_000_000, 0, 8 * MIB, MIB), 3));
         var nodes = new ArrayList<Peer>();
         for (int i = 0; i < 6; i++) {
             nodes.add(peer("node" + i, Role.NODE, List.of(path.entrance())));
@@ -197,7 +197,7 @@ class FaultsTest {
         Metainfo file = metainfo("shard-0.gguf", bytes);
         Peer.write(directory.resolve("seeds/shard-0.gguf"), bytes);
         Peer origin = peer("origin", Role.RENDEZVOUS, List.of(), "store.seedDirectory=" + directory.resolve("seeds"));
-        UdpPath path = open(new UdpPath(origin.endpoint.bound(), new Conditions(0, 1_000_000, 2 * MIB, MIB), 3));
+        UdpPath path = open(new UdpPath(origin.endpoint.bound(), new Conditions(0, 1_000_000, 0, 2 * MIB, MIB), 3));
         var nodes = new ArrayList<Peer>();
         for (int i = 0; i < 10; i++) {
             nodes.add(peer("node" + i, Role.NODE, List.of(path.entrance())));

@@ -29,6 +29,7 @@ import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.pieceserver.PieceServerVerticle;
@@ -143,6 +144,7 @@ class LoanTest {
                         null,
                         "test",
                         QuicEndpoint.PROTOCOL,
-                        admission)));
+                        admission,
+                        LocalSecret.ofUser())));
     }
 }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -97,7 +98,7 @@ final class Peer implements AutoCloseable {
     }
 
     void joinDht(Role role, List<Endpoint> bootstrap) {
-        await(vertx.deployVerticle(new DhtVerticle(endpoint, bus, bootstrap, "test", role)));
+        await(vertx.deployVerticle(new DhtVerticle(endpoint, bus, bootstrap, "test", role, InstantSource.system())));
     }
 
     Contact contact() {

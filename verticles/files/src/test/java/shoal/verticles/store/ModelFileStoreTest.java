@@ -919,8 +919,8 @@ class ModelFileStoreTest {
                 Arrays.copyOf("GGUF".getBytes(java.nio.charset.StandardCharsets.US_ASCII), PIECE * 2));
         ModelFileStore store = open();
         store.begin(metainfo);
-        var localFileFinder =
-                new LocalFileFinder(store, List.of(directory.resolve("models"), directory.resolve("missing")));
+        var localFileFinder = new LocalFileFinder(
+                store, List.of(directory.resolve("models"), directory.resolve("missing")), List::of);
         var taken = new AtomicLong();
         Bitfield all = Bitfield.all(9);
         StoredFile found = localFileFinder.take(metainfo, all.without(6), taken::addAndGet);

@@ -84,7 +84,7 @@ class SplitGgufViewTest {
         try (ModelFileStore store = ModelFileStore.open(folder.resolve("store"), BlockHasher.plain())) {
             Hash256 root = store.adopt(Files.write(folder.resolve("whole"), file(new LinkedHashMap<>(), tensors)))
                     .piecesRoot();
-            var localFileFinder = new LocalFileFinder(store, List.of(folder));
+            var localFileFinder = new LocalFileFinder(store, List.of(folder), List::of);
             assertEquals(
                     folder.resolve("m-00001-of-00002.gguf"),
                     Objects.requireNonNull(localFileFinder.joinedSet("m.gguf", root))
@@ -92,12 +92,12 @@ class SplitGgufViewTest {
             assertNull(localFileFinder.joinedSet("m.gguf", Hash256.ZERO));
 
             try (ModelFileStore bare = ModelFileStore.open(folder.resolve("bare"), BlockHasher.plain())) {
-                new LocalFileFinder(bare, List.of(folder))
+                new LocalFileFinder(bare, List.of(folder), List::of)
                         .takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(140_000, 9)));
                 assertEquals(
                         List.of(new ByteRange(0, 65_536), new ByteRange(131_072, 65_536)),
                         bare.find(root).orElseThrow().heldRanges());
-                new LocalFileFinder(bare, List.of(folder))
+                new LocalFileFinder(bare, List.of(folder), List::of)
                         .takeFromJoinedSet("m.gguf", root, List.of(new ByteRange(0, 320_000)));
                 assertEquals(
                         -1,

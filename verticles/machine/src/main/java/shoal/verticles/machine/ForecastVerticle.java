@@ -51,7 +51,7 @@ final class ForecastVerticle extends VerticleBase {
         this.bus = bus;
         this.book = book;
         this.coordinations = coordinations;
-        commands = new NodeCommandClient(bus, peers.nodeId());
+        commands = new NodeCommandClient(bus, peers.nodeId(), () -> false);
         members = new MemberNodes(book, commands);
     }
 

@@ -16,10 +16,6 @@ final class Launchd extends SystemService {
     private final Path home;
     private final String launchctl;
 
-    Launchd(Path home) {
-        this(home, "launchctl");
-    }
-
     Launchd(Path home, String launchctl) {
         super(home.resolve("Library/LaunchAgents").resolve(LABEL + ".plist"), StandardCharsets.UTF_8);
         this.home = home;

@@ -40,7 +40,9 @@ public abstract sealed class SystemService permits Systemd, Launchd, TaskSchedul
         Path home = environment.path("~");
         return system.startsWith("Windows")
                 ? new TaskScheduler(home, environment.variables())
-                : system.startsWith("Mac") ? new Launchd(home) : new Systemd(home, environment.variables());
+                : system.startsWith("Mac")
+                        ? new Launchd(home, "launchctl")
+                        : new Systemd(home, environment.variables());
     }
 
     /** The variables that a task of Windows has given its JVM. */

@@ -54,7 +54,11 @@ class SystemServiceTest {
     void launchd() throws Exception {
         assertEquals(
                 COMMAND,
-                texts(new Launchd(HOME).definition(COMMAND, Map.of()).getBytes(StandardCharsets.UTF_8), "string")
+                texts(
+                                new Launchd(HOME, "launchctl")
+                                        .definition(COMMAND, Map.of())
+                                        .getBytes(StandardCharsets.UTF_8),
+                                "string")
                         .subList(1, 4));
     }
 
@@ -83,7 +87,8 @@ class SystemServiceTest {
         assertTrue(new Systemd(HOME, Map.of())
                 .definition(COMMAND, variables)
                 .contains("/usr/bin/env \"HF_HOME=/mnt/a & b\" \"/opt/a b/java\""));
-        byte[] agent = new Launchd(HOME).definition(COMMAND, variables).getBytes(StandardCharsets.UTF_8);
+        byte[] agent =
+                new Launchd(HOME, "launchctl").definition(COMMAND, variables).getBytes(StandardCharsets.UTF_8);
         assertEquals("HF_HOME/mnt/a & b", texts(agent, "dict").get(1));
         byte[] task =
                 new TaskScheduler(HOME, Map.of()).definition(COMMAND, variables).getBytes(StandardCharsets.UTF_16LE);

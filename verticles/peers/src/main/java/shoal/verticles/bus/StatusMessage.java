@@ -44,31 +44,7 @@ public interface StatusMessage {
             List<GroupState> groups,
             boolean leads,
             List<PromptProgress> prompts,
-            Map<NodeId, String> differences) {
-        public SwarmState(
-                @Nullable String model,
-                @Nullable ModelFacts facts,
-                boolean ready,
-                boolean accepting,
-                String trouble,
-                int generations,
-                List<NodeState> nodes) {
-            this(
-                    model,
-                    facts,
-                    ready,
-                    accepting,
-                    trouble,
-                    generations,
-                    nodes,
-                    false,
-                    ProofMessage.AuditState.NONE,
-                    List.of(),
-                    accepting,
-                    List.of(),
-                    Map.of());
-        }
-    }
+            Map<NodeId, String> differences) {}
 
     /**
      * One machine of the swarm.

@@ -55,12 +55,10 @@ public final class SwarmProbe implements AutoCloseable {
     private final Vertx vertx = Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1));
     private final QuicEndpoint endpoint;
 
-    /** @param secret of the swarm's cluster, or null if it has none */
-    public SwarmProbe(Environment environment, @Nullable ClusterSecret secret, String software) {
-        this(environment, secret, software, _ -> null);
-    }
-
-    /** @param membership what a key shows to act for a member; null for a stranger */
+    /**
+     * @param secret of the swarm's cluster, or null if it has none
+     * @param membership what a key shows to act for a member; null for a stranger
+     */
     public SwarmProbe(
             Environment environment,
             @Nullable ClusterSecret secret,

@@ -78,10 +78,6 @@ public final class DhtVerticle extends VerticleBase {
 
     private record Query(Promise<DhtMessage.ProvidersFound> done, Map<NodeId, SignedRecord> records) {}
 
-    public DhtVerticle(PeerNetwork endpoint, CommandBus bus, List<Endpoint> bootstrap, String cluster, Role role) {
-        this(endpoint, bus, bootstrap, cluster, role, InstantSource.system());
-    }
-
     @SuppressWarnings("NullAway.Init") // driver and dht are made when the verticle starts
     public DhtVerticle(
             PeerNetwork endpoint,

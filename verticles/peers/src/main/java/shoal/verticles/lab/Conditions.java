@@ -36,13 +36,9 @@ public record Conditions(double loss, long delayNanos, long jitterNanos, long by
         }
     }
 
-    public Conditions(double loss, long delayNanos, long bytesPerSecond, int queueBytes) {
-        this(loss, delayNanos, 0, bytesPerSecond, queueBytes);
-    }
-
     /** No limit of rate. */
     public static Conditions of(double loss, long oneWayMillis) {
-        return new Conditions(loss, TimeUnit.MILLISECONDS.toNanos(oneWayMillis), 0, 0);
+        return new Conditions(loss, TimeUnit.MILLISECONDS.toNanos(oneWayMillis), 0, 0, 0);
     }
 
     public Conditions withJitter(Duration most) {

@@ -176,20 +176,8 @@ public final class QuicEndpoint implements PeerNetwork {
                 String cluster,
                 @Nullable ClusterSecret secret,
                 String software,
-                String protocol,
-                @Nullable PeerAuthorizer admission) {
-            this(bind, advertised, role, cluster, secret, software, protocol, admission, LocalSecret.ofUser());
-        }
-
-        public Settings(
-                @Nullable Endpoint bind,
-                List<Endpoint> advertised,
-                Role role,
-                String cluster,
-                @Nullable ClusterSecret secret,
-                String software,
                 String protocol) {
-            this(bind, advertised, role, cluster, secret, software, protocol, null);
+            this(bind, advertised, role, cluster, secret, software, protocol, null, LocalSecret.ofUser());
         }
 
         /** Of a command, which takes no connections and names no cluster. */

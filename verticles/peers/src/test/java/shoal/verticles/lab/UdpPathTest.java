@@ -68,7 +68,7 @@ class UdpPathTest {
         assertThrows(IllegalArgumentException.class, () -> Conditions.of(1.1, 0));
         assertThrows(IllegalArgumentException.class, () -> Conditions.of(Double.NaN, 0));
         assertThrows(IllegalArgumentException.class, () -> Conditions.of(0, -1));
-        assertThrows(IllegalArgumentException.class, () -> new Conditions(0, 0, -1, 0));
+        assertThrows(IllegalArgumentException.class, () -> new Conditions(0, 0, 0, -1, 0));
     }
 
     private static DatagramSocket socket() throws IOException {

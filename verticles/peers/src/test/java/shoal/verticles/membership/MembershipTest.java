@@ -52,6 +52,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -126,7 +127,8 @@ final class MembershipTest {
                                 null,
                                 "test",
                                 QuicEndpoint.PROTOCOL,
-                                admission))
+                                admission,
+                                LocalSecret.ofUser()))
                 .await();
     }
 

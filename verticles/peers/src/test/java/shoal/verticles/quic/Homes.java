@@ -23,6 +23,7 @@ import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerConnection;
 
@@ -81,7 +82,8 @@ final class Homes implements AutoCloseable {
                         secret,
                         "test",
                         QuicEndpoint.PROTOCOL,
-                        admission)));
+                        admission,
+                        LocalSecret.ofUser())));
         opened.add(endpoint);
         endpoint.onStream(
                 StreamKind.DHT,

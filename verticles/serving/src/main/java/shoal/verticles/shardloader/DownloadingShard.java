@@ -24,7 +24,7 @@ final class DownloadingShard implements StageMessage.PendingBytes {
     final Promise<StageMessage.StageOpened> opened = Promise.promise();
 
     /** Used on the verticle's context alone. */
-    final ShardProgressReporter reports = new ShardProgressReporter();
+    final ShardProgressReporter reports = new ShardProgressReporter(System::nanoTime);
 
     private volatile @Nullable Hash256 root;
     private volatile @Nullable DownloadingFile arrival;

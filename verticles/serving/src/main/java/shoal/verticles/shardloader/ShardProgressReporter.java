@@ -28,10 +28,6 @@ final class ShardProgressReporter {
     private boolean whole;
     private boolean moved;
 
-    ShardProgressReporter() {
-        this(System::nanoTime);
-    }
-
     ShardProgressReporter(LongSupplier clock) {
         this.clock = clock;
     }

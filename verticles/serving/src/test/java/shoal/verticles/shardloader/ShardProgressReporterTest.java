@@ -18,7 +18,7 @@ import shoal.verticles.bus.TransferMessage;
 class ShardProgressReporterTest {
     private static final int SHARD = 3;
 
-    private final ShardProgressReporter reports = new ShardProgressReporter();
+    private final ShardProgressReporter reports = new ShardProgressReporter(System::nanoTime);
 
     /** The first layers can be ready before anybody has told how much there is behind the header. */
     @Test

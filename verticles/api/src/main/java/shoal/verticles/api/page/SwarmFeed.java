@@ -25,6 +25,7 @@ import shoal.verticles.api.routing.ModelJson;
 import shoal.verticles.api.routing.ModelRouter;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
+import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.config.Profile;
 import tools.jackson.databind.node.ObjectNode;
@@ -155,7 +156,13 @@ public final class SwarmFeed {
                     false,
                     shown.trouble(),
                     0,
-                    List.of());
+                    List.of(),
+                    false,
+                    ProofMessage.AuditState.NONE,
+                    List.of(),
+                    false,
+                    List.of(),
+                    Map.of());
             return Future.succeededFuture(event(image, state, StatusMessage.Work.NONE, cards, ""));
         }
         return coordinator

@@ -53,6 +53,7 @@ import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.identity.LocalSecret;
 import shoal.verticles.identity.ServerKeys;
 import shoal.verticles.identity.SwarmNames;
 import shoal.verticles.membership.Administrator;
@@ -120,7 +121,8 @@ final class EntranceTest {
                 null,
                 "test",
                 QuicEndpoint.PROTOCOL,
-                admission);
+                admission,
+                LocalSecret.ofUser());
         return QuicEndpoint.open(vertx, key, settings).await();
     }
 

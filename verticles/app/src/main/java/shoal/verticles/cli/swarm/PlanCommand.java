@@ -168,7 +168,7 @@ public final class PlanCommand implements Callable<Integer> {
             first.add(Endpoint.parse(address));
         }
         ClusterSecret secret = secretOption.read();
-        try (var probe = new SwarmProbe(environment, secret, "shoal " + Version.number())) {
+        try (var probe = new SwarmProbe(environment, secret, "shoal " + Version.number(), _ -> null)) {
             var plans = new ArrayList<JsonNode>();
             for (String plan : probe.plans(first, wish)) {
                 plans.add(JsonMapper.shared().readTree(plan));

@@ -27,11 +27,6 @@ public final class NodeCommandClient {
     private final BooleanSupplier int8Cache;
     private final Map<NodeId, Set<Promise<?>>> pending = new HashMap<>();
 
-    /** For commands that load and compute nothing. */
-    public NodeCommandClient(CommandBus bus, NodeId self) {
-        this(bus, self, () -> false);
-    }
-
     /** @param int8Cache whether layers are to be loaded and run with an int8 KV cache */
     public NodeCommandClient(CommandBus bus, NodeId self, BooleanSupplier int8Cache) {
         this.int8Cache = int8Cache;

@@ -109,7 +109,12 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         vertx.runOnContext(_ -> {
             var watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
             var members = new NodeDiscovery(
-                    vertx, bus, new NodeCommandClient(bus, own.nodeId()), new ProfileReader().read(), watch, this);
+                    vertx,
+                    bus,
+                    new NodeCommandClient(bus, own.nodeId(), () -> false),
+                    new ProfileReader().read(),
+                    watch,
+                    this);
             members.ask(older, "is up")
                     .map(_ -> {
                         assertTrue(members.isWorking(older));
@@ -221,7 +226,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         NodeDiscovery members = onLoop(() -> Future.succeededFuture(new NodeDiscovery(
                 vertx,
                 bus,
-                new NodeCommandClient(bus, own.nodeId()),
+                new NodeCommandClient(bus, own.nodeId(), () -> false),
                 profile,
                 watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this),
                 this,
