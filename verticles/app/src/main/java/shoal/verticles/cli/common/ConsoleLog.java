@@ -58,6 +58,8 @@ public final class ConsoleLog extends ContextAwareBase implements Configurator {
         libraries.setLevel(Level.ERROR);
         libraries.addAppender(console);
         context.getLogger("shoal").setLevel(Level.INFO);
+        // Its only error is a client that breaks a download off, which the sender of the file hears too.
+        context.getLogger("io.vertx.core.net.impl.VertxConnection").setLevel(Level.OFF);
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
     }
 
