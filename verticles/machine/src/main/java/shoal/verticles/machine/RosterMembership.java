@@ -183,7 +183,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     @Override
     public void connected(Machine starting) {
         Machine.Running node = starting.running();
-        node.deploy(new MembershipVerticle(node.peers(), node.bus(), book));
+        node.deploy(new MembershipVerticle(node.peers(), node.bus(), book, MembershipVerticle.CALL_INTERVAL));
         follow(node.bus());
     }
 

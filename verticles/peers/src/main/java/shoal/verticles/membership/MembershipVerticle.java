@@ -53,7 +53,7 @@ import shoal.verticles.peer.PeerRefusedException;
  */
 public final class MembershipVerticle extends VerticleBase {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipVerticle.class);
-    private static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
+    public static final Duration CALL_INTERVAL = Duration.ofSeconds(5);
     /** While all answer, since a new roster is told at once. A connection without streams lasts twice as long. */
     private static final Duration REST = Duration.ofSeconds(30);
 
@@ -83,12 +83,8 @@ public final class MembershipVerticle extends VerticleBase {
     private LegacyRecordMessages older;
     private PersonLinks links;
 
-    public MembershipVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book) {
-        this(peers, bus, book, CALL_INTERVAL);
-    }
-
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
-    MembershipVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Duration callInterval) {
+    public MembershipVerticle(PeerNetwork peers, CommandBus bus, LocalSwarmRecords book, Duration callInterval) {
         this.callInterval = callInterval;
         this.peers = peers;
         this.bus = bus;

@@ -113,7 +113,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         placing = new PlacementService(vertx, endpoint, bus, commands, profile, cache.choice, driver::state);
         expertAssignments = new ExpertAssignments(commands, profile);
         watch = new HeartbeatMonitor(vertx, endpoint, this::epoch, Liveness.Bounds.CLOSE, this);
-        members = new NodeDiscovery(vertx, bus, commands, profile, watch, this);
+        members = new NodeDiscovery(vertx, bus, commands, profile, watch, this, NodeDiscovery.PATIENCE);
         audits = new Audits(vertx, endpoint, bus, profile, driver, members, this);
         prefixes = new QuicKvTransport(endpoint, profile, driver, audits.bans()::isBarred);
         members.bar(audits.bans()::isBarred);

@@ -138,7 +138,8 @@ final class EntranceTest {
         var keys = new ServerKeys(profile.api());
         var entrance =
                 new Entrance(peers, bus, profile, keys, new Entrance.Machine(book, InetAddress::getLoopbackAddress));
-        vertx.deployVerticle(new MembershipVerticle(peers, bus, book)).await();
+        vertx.deployVerticle(new MembershipVerticle(peers, bus, book, MembershipVerticle.CALL_INTERVAL))
+                .await();
         vertx.deployVerticle(_ -> entrance.start(
                         _ -> {}, new AnonymousConnectionLimiter(vertx, AnonymousConnectionLimiter.PATIENCE), 8080))
                 .await();

@@ -47,7 +47,7 @@ public final class NodeDiscovery {
     private static final Logger LOG = LoggerFactory.getLogger(NodeDiscovery.class);
 
     /** After this time a plan is made with what a node has last told. */
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    public static final Duration PATIENCE = Duration.ofSeconds(10);
 
     /** As long as a leader of many nodes lets one be silent. */
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(30);
@@ -96,16 +96,6 @@ public final class NodeDiscovery {
     }
 
     public NodeDiscovery(
-            Vertx vertx,
-            CommandBus bus,
-            NodeCommandClient commands,
-            Profile profile,
-            HeartbeatMonitor watch,
-            Listener listener) {
-        this(vertx, bus, commands, profile, watch, listener, PATIENCE);
-    }
-
-    NodeDiscovery(
             Vertx vertx,
             CommandBus bus,
             NodeCommandClient commands,

@@ -114,7 +114,8 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
                     new NodeCommandClient(bus, own.nodeId(), () -> false),
                     new ProfileReader().read(),
                     watch,
-                    this);
+                    this,
+                    NodeDiscovery.PATIENCE);
             members.ask(older, "is up")
                     .map(_ -> {
                         assertTrue(members.isWorking(older));
