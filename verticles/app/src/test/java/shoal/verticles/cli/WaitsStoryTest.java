@@ -11,6 +11,12 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -115,9 +121,15 @@ final class WaitsStoryTest {
         byte[] other = Files.readAllBytes(file);
         other[other.length / 2]++;
         Files.write(file, other, StandardOpenOption.WRITE);
-        for (int turn = 0; turn < 3; turn++) {
-            String said = ask(desk).body();
-            assertTrue(said.matches("(?s).*(\"choices\"|changed|overwritten|written over).*"), said);
+        // The node leaves for a moment, and one of so many clients asks just then.
+        try (var clients = Executors.newThreadPerTaskExecutor(desk.threads())) {
+            Callable<List<String>> thrice =
+                    () -> Stream.generate(() -> ask(desk).body()).limit(3).toList();
+            for (Future<List<String>> client : clients.invokeAll(Collections.nCopies(8, thrice))) {
+                for (String said : client.get()) {
+                    assertTrue(said.matches("(?s).*(\"choices\"|changed|overwritten|written over).*"), said);
+                }
+            }
         }
         assertAnswers(desk);
     }

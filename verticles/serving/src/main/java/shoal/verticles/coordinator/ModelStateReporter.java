@@ -254,7 +254,7 @@ final class ModelStateReporter {
                         .toList()
                 : List.of();
         boolean busy = state.requestCount() > 0;
-        Runner.State now = state.loadState(upkeep::fitsAlone, hasMet);
+        Runner.State now = state.loadState(upkeep::fitsAlone, hasMet && !members.awaitsNode());
         ServedModel model = driver.knownModel();
         ModelFacts facts = model.facts(driver.contextLength(profile), projectors.found() != null);
         return new Runner(

@@ -71,6 +71,9 @@ public final class NodeDiscovery {
     /** The nodes that are being met, and whether there has been a reason since to ask again. */
     private final Map<NodeId, Boolean> asking = new HashMap<>();
 
+    /** Nodes that have replied. The coordinator hears of each in the next turn of the event loop. */
+    private int arriving;
+
     /** No plan waits for these until they have replied again. */
     private final Set<NodeId> late = new HashSet<>();
 
@@ -191,6 +194,13 @@ public final class NodeDiscovery {
         }));
     }
 
+    /** Whether a node that is there is about to say what it can do, as at the start, or after it has dropped damaged layers. */
+    public boolean awaitsNode() {
+        return arriving > 0
+                || asking.keySet().stream()
+                        .anyMatch(id -> !late.contains(id) && (watch.isAlive(id) || id.equals(commands.self())));
+    }
+
     private boolean isShunned(NodeId id) {
         return barred.test(id) || foreign.test(id);
     }
@@ -208,7 +218,9 @@ public final class NodeDiscovery {
                     BusAddresses.MILESTONE,
                     new LifecycleMessage.Reached(StartupMilestone.NODE_FOUND, "node " + id.toShortHex() + " " + how));
             LOG.info("{}: {}{}", how, node.contact(), isAble(node) ? "" : "; " + unfit(node));
+            arriving++;
             listener.joined(id);
+            vertx.runOnContext(_ -> arriving--);
         }
     }
 

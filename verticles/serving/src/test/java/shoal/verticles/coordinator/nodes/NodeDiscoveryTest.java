@@ -54,6 +54,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
     private final BlockingQueue<NodeId> joined = new LinkedBlockingQueue<>();
     private final BlockingQueue<NodeId> described = new LinkedBlockingQueue<>();
     private @Nullable HeartbeatMonitor watch;
+    private volatile Runnable onJoin = () -> {};
 
     /** A node whose heartbeats arrive, and whose replies the test can hold back. */
     private final class Node {
@@ -175,6 +176,23 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         assertTrue(isWorking(members, node));
     }
 
+    /** Meanwhile the model would count as stuck, and clients would be told that it needs this very node. */
+    @Test
+    void aNodeThatComesAgainIsAwaitedUntilTheCoordinatorHasHeardOfIt() throws InterruptedException {
+        var node = new Node();
+        NodeDiscovery members = meet(node);
+        var awaited = new LinkedBlockingQueue<Boolean>();
+        onJoin = () -> awaited.add(members.awaitsNode());
+        context.runOnContext(_ -> {
+            members.gone(node.id);
+            members.ask(node.id, "repairs its file");
+            awaited.add(members.awaitsNode());
+        });
+        assertEquals(List.of(true, true), List.of(awaited.take(), awaited.take()));
+        onLoop(Future::succeededFuture); // The turn in which the coordinator hears of it.
+        assertFalse(onLoop(() -> Future.succeededFuture(members.awaitsNode())));
+    }
+
     @Test
     void aReportThatNobodyWaitsForIsToldAndAFailedQuestionIsRepeated() throws InterruptedException {
         var node = new Node();
@@ -268,6 +286,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
 
     @Override
     public void joined(NodeId node) {
+        onJoin.run();
         joined.add(node);
     }
 
