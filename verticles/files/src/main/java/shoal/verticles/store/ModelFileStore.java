@@ -910,6 +910,7 @@ public final class ModelFileStore implements AutoCloseable {
 
     /** Forgets complete files that have vanished or changed since they were hashed. It reads none of them. */
     public synchronized void sweep() throws IOException {
+        requireOpen();
         for (Path folder : List.of(shards, partials.directory(), known.directory())) {
             boolean _ = folder.toFile().mkdir(); // Its user may have deleted it to free the disk.
         }
@@ -957,6 +958,7 @@ public final class ModelFileStore implements AutoCloseable {
     @Override
     public synchronized void close() throws IOException {
         closed = true;
+        notes.close();
         try (lock) {
             try {
                 for (StoreEntry entry : entries.values()) {

@@ -34,6 +34,7 @@ final class StoreSidecarFiles {
     private final boolean hadNoMarks;
     private final Map<Hash256, List<String>> users = new HashMap<>();
     private final Map<Hash256, Long> touched = new HashMap<>();
+    private boolean closed;
 
     StoreSidecarFiles(Path root) {
         pins = root.resolve("pins");
@@ -55,6 +56,11 @@ final class StoreSidecarFiles {
                 Files.deleteIfExists(file);
             }
         }
+    }
+
+    /** Workers may outlast the store, and must write nothing into a folder that another process may have by then. */
+    synchronized void close() {
+        closed = true;
     }
 
     void pin(Hash256 piecesRoot, boolean pinned) throws IOException {
@@ -161,6 +167,9 @@ final class StoreSidecarFiles {
 
     /** Writes the users atomically, because another process that finds none may delete the file. */
     private void writeUsers(Hash256 piecesRoot) throws IOException {
+        if (closed) {
+            return;
+        }
         List<String> all = users.getOrDefault(piecesRoot, List.of());
         Path file = uses.resolve(piecesRoot.toHex());
         if (all.isEmpty()) {
@@ -175,7 +184,7 @@ final class StoreSidecarFiles {
     synchronized void touch(Hash256 piecesRoot) throws IOException {
         long now = System.nanoTime();
         Long before = touched.get(piecesRoot);
-        if (before != null && now - before < TOUCH_NANOS) {
+        if (closed || before != null && now - before < TOUCH_NANOS) {
             return;
         }
         touched.put(piecesRoot, now);

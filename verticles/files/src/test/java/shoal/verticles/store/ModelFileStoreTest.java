@@ -962,6 +962,24 @@ class ModelFileStoreTest {
         assertThrows(MalformedException.class, () -> PartialFiles.requireName(name));
     }
 
+    /** A worker may outlast the store, whose folder its user may be deleting. */
+    @Test
+    void aStoreThatWasClosedMeanwhileWritesNothing() throws IOException {
+        ModelFileStore store = open();
+        Hash256 held = Hash256.sha256(new byte[1]);
+        store.hold(held, "one");
+        store.hold(held, "another");
+        store.close();
+        Files.delete(store.root().resolve("known"));
+        Path users = store.root().resolve("uses").resolve(held.toHex());
+        Files.delete(users);
+
+        assertThrows(IOException.class, store::sweep);
+        store.hold(held, "a third");
+        store.release(held, "one");
+        assertFalse(Files.exists(store.root().resolve("known")) || Files.exists(users));
+    }
+
     /** A hashing thread may outlast the store, whose folder another process may have by then. */
     @Test
     void aStoreThatWasClosedMeanwhileAdoptsNothing() throws IOException {
