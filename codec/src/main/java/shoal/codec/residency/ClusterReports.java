@@ -1,6 +1,7 @@
 package shoal.codec.residency;
 
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -60,6 +61,18 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
         return found;
     }
 
+    /** Of two leaders only the one that was heard last counts, since a report outlives its machine by some seconds. */
+    Collection<Runner> currentRunners(Load load) {
+        Map<NodeId, Runner> runners = runners(load);
+        List.copyOf(runners.keySet()).stream()
+                .filter(id -> isReadyLeader(Objects.requireNonNull(runners.get(id))))
+                .sorted(Comparator.comparingLong(
+                        id -> -Objects.requireNonNull(reports.get(id)).nanos()))
+                .skip(1)
+                .forEach(runners::remove);
+        return runners.values();
+    }
+
     /** The coordinator that says most about the model. */
     Runner foremost(Load load) {
         return runners(load).values().stream()
@@ -67,10 +80,13 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
                 .orElse(Runner.STARTING);
     }
 
-    /** An older machine that serves alone only finishes its answers, and does not count. */
     boolean hasReadyLeader(Load load) {
-        return runners(load).values().stream()
-                .anyMatch(runner -> runner.state() == Runner.State.READY && !runner.replica());
+        return runners(load).values().stream().anyMatch(ClusterReports::isReadyLeader);
+    }
+
+    /** An older machine that serves alone only finishes its answers, and does not count. */
+    private static boolean isReadyLeader(Runner runner) {
+        return runner.state() == Runner.State.READY && !runner.replica();
     }
 
     private Stream<Demand> demands(String file) {

@@ -3,6 +3,7 @@ package shoal.codec.residency;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -217,17 +218,18 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 ? ModelState.Phase.LEAVING
                 : RequestAdmission.isServed(load, swarm) ? ModelState.Phase.LOADED : ModelState.Phase.LOADING;
         ClusterSummary.Use use = use(load, swarm, nowNanos);
+        Collection<Runner> runners = swarm.currentRunners(load);
         return new ModelState(
                 file,
                 phase,
                 phase == ModelState.Phase.LOADED ? "" : reason,
                 use.expiresInMillis() < 0 ? null : Duration.ofMillis(use.expiresInMillis()),
                 use.running(),
-                swarm.runners(load).values().stream()
+                runners.stream()
                         .flatMap(runner -> runner.nodes().stream())
                         .distinct()
                         .toList(),
-                swarm.runners(load).values().stream()
+                runners.stream()
                         .flatMap(runner -> ModelServingNodes.of(runner).replicas().stream())
                         .distinct()
                         .toList(),

@@ -143,6 +143,17 @@ class TwoMachinesTest {
     }
 
     @Test
+    void aLeaderThatHasJustEndedIsNamedUntilItHasASuccessor() {
+        have(model("a", 10));
+        laptop.ask("a");
+        desk.machine.stop();
+        pass(0.1);
+        assertTrue(laptop.states().getFirst().nodes().contains(desk.id));
+        laptop.says("a", Runner.State.READY, "");
+        assertEquals(List.of(laptop.id), laptop.states().getFirst().nodes());
+    }
+
+    @Test
     void anOlderLeadersCandidateStaysAStandby() {
         have(model("a", 10));
         desk.ask("a");
