@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.serving.Pipeline;
 
-/** Unequal machines under a lasting load, with the real coordinator. The earlier figures that it is held to are in PERFORMANCE.md. */
+/** Unequal machines under a lasting load, with the real coordinator. */
 class LayoutSimTest {
     private static final long FITS_ONE = DESK.memoryBytes();
     private static final long NEEDS_THREE = 4_700_000_000L;

@@ -2,7 +2,6 @@ package shoal.verticles.cli.machine;
 
 import java.io.IOException;
 import java.net.URI;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -19,17 +18,11 @@ public final class CoordinatorHttp {
             description = "The address of a swarm's page (default: this machine's).")
     private @Nullable String at;
 
-    @Option(
-            names = "--api-key-file",
-            paramLabel = "FILE",
-            description = "A file with the key that api.keyFile asks for.")
-    private @Nullable Path keyFile;
-
     @Mixin
-    private final SwarmStoreOption store;
+    private final PageAccessOptions access;
 
     public CoordinatorHttp(Environment environment) {
-        store = new SwarmStoreOption(environment);
+        access = new PageAccessOptions(environment);
     }
 
     public void name(String page) {
@@ -37,7 +30,7 @@ public final class CoordinatorHttp {
     }
 
     public SwarmStoreOption store() {
-        return store;
+        return access.store;
     }
 
     public boolean isNamed() {
@@ -46,17 +39,17 @@ public final class CoordinatorHttp {
 
     /** The page that is named, or else that of the machine that runs here; empty if there is neither. */
     public Optional<SwarmHttpClient> find() throws IOException {
-        return SwarmHttpClient.find(at, keyFile, store);
+        return access.find(at);
     }
 
     /** The same, and last the usual address, at which a coordinator from a profile answers. */
     public SwarmHttpClient page() throws IOException {
-        return find().orElse(new SwarmHttpClient(URI.create("http://127.0.0.1:8080/"), keyFile));
+        return find().orElse(new SwarmHttpClient(URI.create("http://127.0.0.1:8080/"), access.keyFile));
     }
 
     /** The machine that runs here, if its swarm has one of these ids among its members. */
     public Optional<MachineStore> machineAmong(List<String> ids) throws IOException {
-        MachineStore own = store.findIfAny().orElse(null);
+        MachineStore own = access.store.findIfAny().orElse(null);
         return own != null
                         && own.isRunning()
                         && own.book().roster().members().stream()

@@ -106,8 +106,8 @@ public final class ChatCommand implements Callable<Integer> {
             description = "How many tokens a reply has at most (default: ${DEFAULT-VALUE}).")
     private int tokens;
 
-    @Option(names = "--stop", paramLabel = "TEXT", description = "End a reply before this text; may be given again.")
-    private @Nullable List<String> stop;
+    @Mixin
+    private final StopOption stop = new StopOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -227,8 +227,8 @@ public final class ChatCommand implements Callable<Integer> {
                         Stream.of("--chat-template", "--picture-tokens", "--logprobs"),
                         SwarmRequest.localOptions(spec)),
                 "go with a MODEL in this process; a swarm computes as it is set up");
-        ObjectNode fields = SwarmRequest.withStops(samplingOptions.fields(asked), stop)
-                .put("model", named.isGiven() ? named.model() : "default");
+        ObjectNode fields =
+                stop.addTo(samplingOptions.fields(asked)).put("model", named.isGiven() ? named.model() : "default");
         if (spec.commandLine().getParseResult().hasMatchedOption("--tokens")) {
             fields.put("max_tokens", tokens);
         }
@@ -395,7 +395,7 @@ public final class ChatCommand implements Callable<Integer> {
                 tellForgetting();
             }
             context.show(images.feed(prompt));
-            List<String> stops = !set.stop().isEmpty() ? set.stop() : stop == null ? preset.stop() : stop;
+            List<String> stops = !set.stop().isEmpty() ? set.stop() : stop.orElse(preset.stop());
             Sampling chosen = settings.schema instanceof JsonNode schema
                     ? sampling()
                             .withGrammar(format.grammar(

@@ -217,6 +217,7 @@ final class ChatSettings {
                 all.put(name, value);
             }
         });
-        return SwarmRequest.withStops(all, stop.isEmpty() ? null : stop);
+        stop.forEach(text -> all.withArrayProperty("stop").add(text));
+        return all;
     }
 }

@@ -95,8 +95,8 @@ public final class GenerateCommand implements Callable<Integer> {
             description = "With --chat: a Jinja chat template, instead of the model's own.")
     private @Nullable Path template;
 
-    @Option(names = "--stop", paramLabel = "TEXT", description = "End before this text; may be given again.")
-    private @Nullable List<String> stop;
+    @Mixin
+    private final StopOption stop = new StopOption();
 
     @Option(
             names = "--context-shift",
@@ -204,7 +204,7 @@ public final class GenerateCommand implements Callable<Integer> {
     }
 
     private List<String> stops() {
-        return stop == null ? preset.stop() : stop;
+        return stop.orElse(preset.stop());
     }
 
     /** Tokenizes the prompt, and returns the context length that the request needs. */
@@ -325,7 +325,7 @@ public final class GenerateCommand implements Callable<Integer> {
     private Map<String, Object> atPage(SwarmHttpClient page, PrintStream out, Sampling sampling)
             throws IOException, InterruptedException {
         requireNone(Stream.of("--secret-file", "--logprobs"), "go with --at HOST:PORT, a coordinator's QUIC address");
-        ObjectNode body = SwarmRequest.withStops(samplingOptions.fields(sampling), stop)
+        ObjectNode body = stop.addTo(samplingOptions.fields(sampling))
                 .put("prompt", prompt)
                 .put("max_tokens", tokens)
                 .put("receipt", receipt != null);

@@ -6,7 +6,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
@@ -20,8 +20,8 @@ import shoal.verticles.order.Reply;
         description = "Delete the cached conversations on all machines of the swarm. Made prefixes stay.",
         mixinStandardHelpOptions = true)
 final class PrefixClearCommand implements Callable<Integer> {
-    @Option(names = "--json", description = "Print JSON.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -36,7 +36,7 @@ final class PrefixClearCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Reply.Cleared reply = store.find().give(new Order.ClearCaches(null));
-        if (json) {
+        if (jsonOption.isJson()) {
             environment.println(OrderCodec.json(reply));
         } else {
             say("The cached conversations are deleted on ", reply.cleared(), ".");

@@ -5,10 +5,9 @@ import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import shoal.verticles.cli.common.Terminal;
-import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
 
 /** Shows a document as a model gets it. */
@@ -21,8 +20,8 @@ public final class ReadCommand implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init")
     private Path file;
 
-    @Option(names = "--pages", paramLabel = "PAGES", description = "Only these pages, such as 1-3,7.")
-    private String pages = "";
+    @Mixin
+    private final PagesOption pages = new PagesOption();
 
     private final Environment environment;
 
@@ -32,7 +31,7 @@ public final class ReadCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Terminal.forModelText(environment).println(Attachment.of(file).text(environment, new Pages(pages)));
+        Terminal.forModelText(environment).println(Attachment.of(file).text(environment, pages.chosen()));
         return CommandLine.ExitCode.OK;
     }
 }

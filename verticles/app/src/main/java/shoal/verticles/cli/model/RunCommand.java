@@ -24,7 +24,6 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.document.FileKind;
-import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.forecast.ModelRecommendation;
 import tools.jackson.databind.JsonNode;
@@ -55,8 +54,8 @@ public final class RunCommand implements Callable<Integer> {
     @Option(names = "--tokens", paramLabel = "N", description = "How many tokens a reply has at most.")
     private @Nullable Integer tokens;
 
-    @Option(names = "--pages", paramLabel = "PAGES", description = "Only these pages of a document, such as 1-3,7.")
-    private String pages = "";
+    @Mixin
+    private final PagesOption pages = new PagesOption();
 
     @Mixin
     private final ChatSettings settings;
@@ -82,7 +81,7 @@ public final class RunCommand implements Callable<Integer> {
         }
         settings.readOptions();
         boolean isPiped = !Terminal.isInputTyped(environment);
-        var chosen = new Pages(pages);
+        var chosen = pages.chosen();
         var input = new Attachment("standard input", isPiped ? environment.in() : InputStream.nullInputStream());
         boolean isPicture = input.kind() == FileKind.PICTURE;
         String piped = isPicture || input.bytes.length == 0 ? "" : input.text(environment, chosen);

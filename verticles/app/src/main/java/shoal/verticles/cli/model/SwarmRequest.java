@@ -1,8 +1,6 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -10,13 +8,11 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.ParseResult;
+import shoal.verticles.cli.machine.PageAccessOptions;
 import shoal.verticles.cli.machine.SwarmHttpClient;
-import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
-import tools.jackson.databind.node.ObjectNode;
 
 /** What {@code chat} and {@code generate} share when a running swarm answers by HTTP. */
 final class SwarmRequest {
@@ -24,17 +20,11 @@ final class SwarmRequest {
     private static final Set<String> LOCAL_OPTIONS =
             Set.of("draftOptions", "computeOptions", "projectorOptions", "linkOptions", "prefixOptions");
 
-    @Option(
-            names = "--api-key-file",
-            paramLabel = "FILE",
-            description = "With a page's address: a file with the key that api.keyFile asks for.")
-    private @Nullable Path keyFile;
-
     @Mixin
-    private final SwarmStoreOption store;
+    private final PageAccessOptions access;
 
     SwarmRequest(Environment environment) {
-        store = new SwarmStoreOption(environment);
+        access = new PageAccessOptions(environment);
     }
 
     /**
@@ -42,7 +32,7 @@ final class SwarmRequest {
      * @param otherwise what to do if none runs here
      */
     SwarmHttpClient page(@Nullable String at, String otherwise) throws IOException {
-        return SwarmHttpClient.find(at, keyFile, store)
+        return access.find(at)
                 .orElseThrow(() -> new ProfileException(
                         "no swarm runs here. Start one with shoal up MODEL or shoal join, or " + otherwise + "."));
     }
@@ -61,12 +51,5 @@ final class SwarmRequest {
         if (!idle.isEmpty()) {
             throw new IllegalArgumentException(idle + ": such options " + reason);
         }
-    }
-
-    static ObjectNode withStops(ObjectNode fields, @Nullable List<String> stop) {
-        if (stop != null) {
-            stop.forEach(fields.putArray("stop")::add);
-        }
-        return fields;
     }
 }

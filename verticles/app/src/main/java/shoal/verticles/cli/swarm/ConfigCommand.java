@@ -22,6 +22,7 @@ import shoal.codec.base.ByteSize;
 import shoal.codec.member.Administration;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.verticles.cli.common.Columns;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.ProgressDisplay;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
@@ -81,8 +82,8 @@ public final class ConfigCommand implements Callable<Integer> {
     @Option(names = "--all", description = "List every key, also those that have their defaults.")
     private boolean all;
 
-    @Option(names = "--json", description = "Print JSON.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -122,7 +123,7 @@ public final class ConfigCommand implements Callable<Integer> {
             }
             case GET -> {
                 JsonNode value = value(saved, key(given.getFirst()));
-                environment.println(value.isString() && !json ? value.asString() : value.toString());
+                environment.println(value.isString() && !jsonOption.isJson() ? value.asString() : value.toString());
             }
             case SET -> {
                 return set(saved, key(given.getFirst()), given.getLast());
@@ -211,7 +212,7 @@ public final class ConfigCommand implements Callable<Integer> {
                                     : isSet ? "" : " (default)")));
         }
         environment.println(
-                json
+                jsonOption.isJson()
                         ? values.toString()
                         : Columns.of(TerminalSize.now(environment), rows)
                                 + "\n\nA size or a count of 0 leaves it to Shoal. Change one with: shoal config set");
@@ -297,7 +298,7 @@ public final class ConfigCommand implements Callable<Integer> {
                 ? machine
                 : null;
         changed.write(); // A value that the running machine has refused is not saved.
-        if (json) {
+        if (jsonOption.isJson()) {
             environment.println(JsonMapper.shared().createObjectNode().set(key, now));
             return CommandLine.ExitCode.OK;
         }

@@ -1,18 +1,11 @@
 package shoal.verticles.cli.swarm;
 
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.TreeMap;
 import java.util.stream.Stream;
 import shoal.verticles.cli.common.Columns;
-import shoal.verticles.cli.common.ErrorLine;
-import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
-import shoal.verticles.cli.machine.LastCopies;
-import shoal.verticles.cli.machine.MachineStore;
-import shoal.verticles.environment.Environment;
 import shoal.verticles.order.Reply;
 
 /** Tells in a terminal which models would survive the loss of which machine. */
@@ -72,32 +65,5 @@ final class CopiesText {
                 .min()
                 .orElse(100);
         return least == 100 ? "" : ", copy " + least + " %";
-    }
-
-    /**
-     * Names the models that would go with a member, and asks in a terminal. A script goes on, since no file is deleted.
-     *
-     * @throws IOException if the user says no
-     */
-    static void confirmLoss(Environment environment, MachineStore machine, String member, boolean yes, String question)
-            throws IOException {
-        List<Reply.Copies> lost = LastCopies.on(machine, member);
-        if (!lost.isEmpty()) {
-            var byOthers = new TreeMap<String, List<String>>();
-            for (Reply.Copies model : lost) {
-                byOthers.computeIfAbsent(LastCopies.uncounted(machine, member, model), _ -> new ArrayList<>())
-                        .add(model.model());
-            }
-            byOthers.forEach((others, models) -> Terminal.noteWrapped(
-                    environment,
-                    ErrorLine.printable("Without " + member + " the swarm " + (others.isEmpty() ? "has" : "may have")
-                            + " no whole copy of " + String.join(", ", models)
-                            + (others.isEmpty()
-                                    ? ". shoal status shows how far the other copies are."
-                                    : ": " + others))));
-            if (!yes && environment.isInteractive() && !Terminal.confirms(environment, question)) {
-                throw new IOException("nothing has changed.");
-            }
-        }
     }
 }

@@ -18,6 +18,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -46,6 +47,7 @@ import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.common.Version;
+import shoal.verticles.cli.files.SecretOption;
 import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -100,8 +102,8 @@ public final class DoctorCommand implements Callable<Integer> {
             description = "Also try the network, and the connections to and from this member of a cluster.")
     private @Nullable String bootstrap;
 
-    @Option(names = "--secret-file", paramLabel = "FILE", description = "cluster.secretFile: the cluster's secret.")
-    private @Nullable String secretFile;
+    @Mixin
+    private final SecretOption secret = new SecretOption();
 
     @Mixin
     private final JsonOption jsonOption = new JsonOption();
@@ -146,8 +148,9 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Profile profile =
-                options.read(environment, reader -> reader.option("--secret-file", "cluster.secretFile", secretFile));
+        Profile profile = options.read(
+                environment,
+                reader -> reader.option("--secret-file", "cluster.secretFile", Objects.toString(secret.file(), null)));
         java();
         kernels();
         int beforeGpus = findings.size();

@@ -22,6 +22,7 @@ import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Ledger;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Right;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
@@ -106,8 +107,8 @@ public final class InviteCommand implements Callable<Integer> {
             description = "Let no further machine join by an invitation, or by any.")
     private @Nullable String withdrawn;
 
-    @Option(names = "--json", description = "Print JSON.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -132,7 +133,8 @@ public final class InviteCommand implements Callable<Integer> {
                 throw new IOException(
                         "this machine has no page, or runs an earlier Shoal. Use shoal invite without --page.");
             }
-            environment.println(json ? JsonMapper.shared().createObjectNode().put("page", address) : address);
+            environment.println(
+                    jsonOption.isJson() ? JsonMapper.shared().createObjectNode().put("page", address) : address);
         } else if (list) {
             requireAlone("--list");
             list(store.find().book());
@@ -167,7 +169,7 @@ public final class InviteCommand implements Callable<Integer> {
         }
         if (install) {
             tellInstall(found, answer);
-        } else if (json) {
+        } else if (jsonOption.isJson()) {
             environment.println(OrderCodec.json(answer));
         } else {
             InvitationText.print(
@@ -185,11 +187,11 @@ public final class InviteCommand implements Callable<Integer> {
     }
 
     private void tellInstall(MachineStore found, Reply.Invitation invitation) throws IOException, InterruptedException {
-        KernelOffer.make(environment, !json);
+        KernelOffer.make(environment, !jsonOption.isJson());
         Reply.ProgramOffer offer = found.give(new Order.OfferProgram(String.valueOf(invitation.id())));
         String line = InstallLine.forBash(offer, invitation.code());
         String powershell = InstallLine.forPowerShell(offer, invitation.code());
-        if (json) {
+        if (jsonOption.isJson()) {
             environment.println(((ObjectNode) OrderCodec.json(invitation))
                     .put("line", line)
                     .put("powershell_line", powershell)
@@ -217,7 +219,8 @@ public final class InviteCommand implements Callable<Integer> {
     private void list(LocalSwarmRecords book) {
         long now = book.clock().instant().getEpochSecond();
         ArrayNode all = InvitationText.list(new Administrator(book).ledger(), book.roster(), now);
-        environment.println(json ? all.toString() : InvitationText.table(all, now, TerminalSize.now(environment)));
+        environment.println(
+                jsonOption.isJson() ? all.toString() : InvitationText.table(all, now, TerminalSize.now(environment)));
     }
 
     /** It works while nothing runs too, so that a leaked code need not be valid for a moment after the next start. */
@@ -240,7 +243,7 @@ public final class InviteCommand implements Callable<Integer> {
                 .flatMap(entry -> InvitationText.members(entry, found.book().roster()).stream())
                 .distinct()
                 .toList();
-        if (json) {
+        if (jsonOption.isJson()) {
             ObjectNode told = JsonMapper.shared().createObjectNode();
             ids.forEach(told.putArray("withdrawn")::add);
             members.forEach(told.putArray("members")::add);

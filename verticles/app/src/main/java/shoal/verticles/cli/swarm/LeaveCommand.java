@@ -6,7 +6,6 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.environment.Environment;
@@ -20,10 +19,8 @@ import shoal.verticles.order.Order;
 public final class LeaveCommand implements Callable<Integer> {
     private static final Duration ENDING = Duration.ofSeconds(15);
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not ask if the swarm loses the last copy of a model.")
-    private boolean yes;
+    @Mixin
+    private final LastCopyOption lastCopy = new LastCopyOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -44,7 +41,7 @@ public final class LeaveCommand implements Callable<Integer> {
                     + "\" and cannot leave it, though another administrator can remove it. shoal down stops it; to end the swarm, remove its members and delete "
                     + found.path() + ".");
         }
-        CopiesText.confirmLoss(environment, found, found.book().name(), yes, "Leave all the same?");
+        lastCopy.confirmLoss(environment, found, found.book().name(), "Leave all the same?");
         boolean told = found.isRunning() && found.give(new Order.Leave()).ownerTold();
         found.book().end();
         awaitEnd(found);

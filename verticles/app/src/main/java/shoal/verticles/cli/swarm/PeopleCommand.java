@@ -13,6 +13,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
+import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.SwarmStoreOption;
@@ -84,8 +85,8 @@ public final class PeopleCommand implements Callable<Integer> {
             description = "The tokens that the person may use a day, such as 50000, or none.")
     private @Nullable String dailyTokens;
 
-    @Option(names = "--json", description = "Print JSON.")
-    private boolean json;
+    @Mixin
+    private final JsonOption jsonOption = new JsonOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -114,13 +115,13 @@ public final class PeopleCommand implements Callable<Integer> {
                         : RecordReplies.people(machine.book().people());
                 long now = machine.book().people().nowSeconds();
                 environment.println(
-                        json
+                        jsonOption.isJson()
                                 ? OrderCodec.json(all.people())
                                 : PeopleText.table(all.people(), now, TerminalSize.now(environment)));
             }
             case ADD -> {
                 Reply.AddedPerson added = machine.give(new Order.AddPerson(name, key, device, mayManage, limit));
-                if (json) {
+                if (jsonOption.isJson()) {
                     environment.println(OrderCodec.json(added));
                 } else {
                     PeopleText.printAdded(environment, added);
@@ -135,7 +136,9 @@ public final class PeopleCommand implements Callable<Integer> {
 
     private <R extends Reply> void print(R reply, Function<R, String> text) {
         environment.println(
-                json ? OrderCodec.json(reply) : TerminalSize.now(environment).wrap(text.apply(reply)));
+                jsonOption.isJson()
+                        ? OrderCodec.json(reply)
+                        : TerminalSize.now(environment).wrap(text.apply(reply)));
     }
 
     private void requireFits(String verb) {

@@ -6,7 +6,6 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.member.Member;
 import shoal.verticles.cli.machine.MachineStore;
@@ -27,10 +26,8 @@ public final class RemoveCommand implements Callable<Integer> {
             description = "Its name, or the beginning of its id, as shoal members lists them.")
     private String member = "";
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not ask if the swarm loses the last copy of a model.")
-    private boolean yes;
+    @Mixin
+    private final LastCopyOption lastCopy = new LastCopyOption();
 
     @Mixin
     @SuppressWarnings("NullAway.Init")
@@ -50,7 +47,7 @@ public final class RemoveCommand implements Callable<Integer> {
                 && machine.book().isAdministrator()
                 && machine.isRunning()
                 && !meant.getFirst().id().equals(machine.book().machine())) {
-            CopiesText.confirmLoss(environment, machine, meant.getFirst().name(), yes, "Remove it all the same?");
+            lastCopy.confirmLoss(environment, machine, meant.getFirst().name(), "Remove it all the same?");
         }
         Reply.Named answer = machine.give(new Order.Remove(member));
         environment.println(answer.name() + " is removed, and the invitation that it used is withdrawn.");
