@@ -1,15 +1,14 @@
 package shoal.bench.experts;
 
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.bench.race.ModelCacheOption;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
@@ -36,8 +35,8 @@ abstract class PartsCommand extends BenchCommand {
             description = "The shape of the random model that reads prompts; default ${DEFAULT-VALUE}.")
     private String like = "";
 
-    @Option(names = "--cache", paramLabel = "DIR", description = "Where random models are kept; default .shoal/bench.")
-    private @Nullable Path cache;
+    @Mixin
+    private final ModelCacheOption cache = new ModelCacheOption();
 
     @Option(names = "--tiny", description = "Do just enough to show that each part works.")
     private boolean tiny;
@@ -53,15 +52,10 @@ abstract class PartsCommand extends BenchCommand {
             }
         }
         var report = new Report(bench, Machine.measured());
-        Path scratch = Files.createTempDirectory("shoal-bench-" + bench);
-        try {
-            var setup = new Setup(tiny, trained(), mixture, like, peer, cache, scratch, BenchCommand::progress);
-            for (String name : names) {
-                progress(name + " …");
-                Objects.requireNonNull(parts.get(name)).measure(setup, report);
-            }
-        } finally {
-            remove(scratch);
+        var setup = new Setup(tiny, trained(), mixture, like, peer, cache.folder, scratch(), BenchCommand::progress);
+        for (String name : names) {
+            progress(name + " …");
+            Objects.requireNonNull(parts.get(name)).measure(setup, report);
         }
         return report;
     }
@@ -74,13 +68,5 @@ abstract class PartsCommand extends BenchCommand {
         Path shared = named == null ? Path.of(System.getProperty("shoal.home", "."), "..", "shared") : Path.of(named);
         Path stories = shared.resolve("models").resolve("stories-moe-q8_0.gguf");
         return Files.exists(stories) ? stories.normalize() : null;
-    }
-
-    private static void remove(Path folder) throws IOException {
-        try (Stream<Path> paths = Files.walk(folder)) {
-            for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(path);
-            }
-        }
     }
 }

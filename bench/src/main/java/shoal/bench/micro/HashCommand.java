@@ -126,28 +126,21 @@ public final class HashCommand extends BenchCommand {
             return 0;
         }
         progress("BLAKE3 by b3sum");
-        Path directory = Files.createTempDirectory("shoal-bench-hash-");
-        Path large = directory.resolve("large");
-        Path tiny = directory.resolve("tiny");
-        try {
-            Files.write(tiny, new byte[1]);
-            var part = new byte[1 << 20];
-            new SplittableRandom(1).nextBytes(part);
-            try (FileChannel out = FileChannel.open(large, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-                for (long at = 0; at < FILE_BYTES; at += part.length) {
-                    out.write(ByteBuffer.wrap(part));
-                }
+        Path large = scratch().resolve("large");
+        Path tiny = scratch().resolve("tiny");
+        Files.write(tiny, new byte[1]);
+        var part = new byte[1 << 20];
+        new SplittableRandom(1).nextBytes(part);
+        try (FileChannel out = FileChannel.open(large, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+            for (long at = 0; at < FILE_BYTES; at += part.length) {
+                out.write(ByteBuffer.wrap(part));
             }
-            double best = Double.MAX_VALUE;
-            for (int i = 0; i < 5; i++) {
-                best = Math.min(best, userSeconds(large) - userSeconds(tiny));
-            }
-            return FILE_BYTES / Math.max(1e-9, best);
-        } finally {
-            Files.deleteIfExists(large);
-            Files.deleteIfExists(tiny);
-            Files.deleteIfExists(directory);
         }
+        double best = Double.MAX_VALUE;
+        for (int i = 0; i < 5; i++) {
+            best = Math.min(best, userSeconds(large) - userSeconds(tiny));
+        }
+        return FILE_BYTES / Math.max(1e-9, best);
     }
 
     private static double userSeconds(Path file) throws IOException, InterruptedException {

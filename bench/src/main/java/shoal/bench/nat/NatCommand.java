@@ -1,10 +1,8 @@
 package shoal.bench.nat;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,7 +10,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
@@ -74,7 +71,7 @@ public final class NatCommand extends BenchCommand {
             throw new IllegalStateException(whyNot.get());
         }
         Report report = new Report("nat", Machine.measured()).setting("delay each way, ms", delayMillis);
-        Path folder = Files.createTempDirectory("shoal-nat");
+        Path folder = scratch();
         var homes = new ArrayList<>(routers);
         homes.addAll(routers);
         try (var lab = new RoutedHomes(homes, delayMillis)) {
@@ -97,8 +94,6 @@ public final class NatCommand extends BenchCommand {
             if (parts.contains("forget")) {
                 forgetting(tokens, routers, report);
             }
-        } finally {
-            delete(folder);
         }
         return report;
     }
@@ -165,14 +160,6 @@ public final class NatCommand extends BenchCommand {
         }
         if (forgotten.calmMillis() < 2L * delayMillis) {
             report.fail("the answer was too quick to have crossed the public net");
-        }
-    }
-
-    private static void delete(Path folder) throws IOException {
-        try (Stream<Path> all = Files.walk(folder)) {
-            for (Path each : all.sorted(Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(each);
-            }
         }
     }
 }

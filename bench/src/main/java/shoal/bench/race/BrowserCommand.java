@@ -1,7 +1,6 @@
 package shoal.bench.race;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,13 +44,7 @@ public final class BrowserCommand extends BenchCommand {
         }
         var report =
                 new Report("browser", Machine.described()).setting("MiB", mib).setting("rounds", rounds);
-        Path folder = Files.createTempDirectory("shoal-bench-browser");
-        List<JsonNode> transfers;
-        try {
-            transfers = run(folder);
-        } finally {
-            TransferCommand.delete(folder);
-        }
+        List<JsonNode> transfers = run(scratch());
         for (String race : transfers.stream()
                 .map(each -> each.path("race").asString())
                 .distinct()

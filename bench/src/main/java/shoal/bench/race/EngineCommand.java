@@ -12,6 +12,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
@@ -156,11 +157,8 @@ public final class EngineCommand extends BenchCommand {
             description = "How often all take their turn (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
-    @Option(
-            names = "--cache",
-            paramLabel = "DIR",
-            description = "Where random models are kept for the next time; else .shoal/bench beside the script.")
-    private @Nullable Path cache;
+    @Mixin
+    private final ModelCacheOption cache = new ModelCacheOption();
 
     @Option(names = "--no-memory", description = "Leave out the memory that shoal generate takes.")
     private boolean noMemory;
@@ -248,7 +246,10 @@ public final class EngineCommand extends BenchCommand {
             Recipe whole = Recipe.of(shape);
             for (String type : types.isEmpty() ? TYPES : types) {
                 try (var file = ModelFile.open(RandomModels.get(
-                        cache, whole.withLayers(CutStep.LAYERS + 1), FileType.of(type), EngineCommand::progress))) {
+                        cache.folder,
+                        whole.withLayers(CutStep.LAYERS + 1),
+                        FileType.of(type),
+                        EngineCommand::progress))) {
                     many.run(shape + " " + type, file, whole.layers(), kernels.getFirst());
                 }
             }
@@ -331,7 +332,7 @@ public final class EngineCommand extends BenchCommand {
                     recipe = recipe.withLayers(layers);
                     report.setting("layers", layers);
                 }
-                Path file = RandomModels.get(cache, recipe, type, EngineCommand::progress);
+                Path file = RandomModels.get(cache.folder, recipe, type, EngineCommand::progress);
                 entries.add(new Entry(RacedModel.of(shapes.size() == 1 ? type.name() : shape + " " + type, file), 0));
             }
         }

@@ -10,7 +10,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +28,7 @@ import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.codec.base.Endpoint;
+import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.lab.Switch;
 
 /**
@@ -162,7 +162,7 @@ public final class TransferCommand extends BenchCommand {
                 WarmStart.measure(report, java, jar, work, TransferCommand::make);
             }
         } finally {
-            delete(work);
+            CommandPeer.delete(work);
         }
         return report;
     }
@@ -198,7 +198,7 @@ public final class TransferCommand extends BenchCommand {
                         report.rivalFailed(line);
                     }
                 } finally {
-                    delete(work.resolve("side"));
+                    CommandPeer.delete(work.resolve("side"));
                     Rivals.runs("sync"); // No contestant pays for the dirty pages of another.
                 }
             }
@@ -356,11 +356,7 @@ public final class TransferCommand extends BenchCommand {
 
     private static void cleanUp(Path work) {
         ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
-        try {
-            delete(work);
-        } catch (IOException stillWritten) {
-            System.err.println("shoal bench: " + work + " could not be deleted: " + stillWritten.getMessage());
-        }
+        CommandPeer.delete(work);
     }
 
     private static void end(Process process) {
@@ -465,17 +461,6 @@ public final class TransferCommand extends BenchCommand {
             for (long at = 0; at < size; at += part.length) {
                 random.nextBytes(part);
                 out.write(ByteBuffer.wrap(part));
-            }
-        }
-    }
-
-    static void delete(Path directory) throws IOException {
-        if (!Files.exists(directory)) {
-            return;
-        }
-        try (Stream<Path> all = Files.walk(directory)) {
-            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-                Files.deleteIfExists(path);
             }
         }
     }

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import shoal.verticles.cli.files.CommandPeer;
 
 /** What all benches have in common: they make a {@link Report}, and it is printed. Progress goes to standard error. */
 @Command(mixinStandardHelpOptions = true)
@@ -20,12 +21,21 @@ public abstract class BenchCommand implements Callable<Integer> {
     @Option(names = "--report", paramLabel = "FILE", description = "Write the JSON object to a file too.")
     private @Nullable Path file;
 
+    private @Nullable Path scratch;
+
     /** Measures. Whatever is worth telling on the way goes to {@link #progress}. */
     protected abstract Report measure() throws Exception;
 
     @Override
     public final Integer call() throws Exception {
-        Report report = measure();
+        Report report;
+        try {
+            report = measure();
+        } finally {
+            if (scratch != null) {
+                CommandPeer.delete(scratch);
+            }
+        }
         var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         out.print(json ? report.toJson() + "\n" : report.toText());
         Path target = file;
@@ -33,6 +43,14 @@ public abstract class BenchCommand implements Callable<Integer> {
             write(target, report.toJson() + "\n");
         }
         return report.failed() ? CommandLine.ExitCode.SOFTWARE : CommandLine.ExitCode.OK;
+    }
+
+    /** A folder that is deleted when the measurement is over. */
+    protected final Path scratch() throws IOException {
+        if (scratch == null) {
+            scratch = Files.createTempDirectory("shoal-bench-");
+        }
+        return scratch;
     }
 
     /** One line on standard error. */

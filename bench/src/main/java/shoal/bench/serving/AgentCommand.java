@@ -1,7 +1,6 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -9,12 +8,11 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.codec.base.Bounds;
-import shoal.verticles.cli.files.CommandPeer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -23,7 +21,7 @@ import tools.jackson.databind.node.ObjectNode;
         name = "agent",
         description =
                 "A recorded coding agent with sub-agents, on one machine and on two, beside Ollama with the threads of one.")
-public final class AgentCommand extends BenchCommand {
+public final class AgentCommand extends ModelFileCommand {
     private static final String OLLAMA = "Ollama";
     private static final int USUAL_TOKENS = 15_000;
     private static final int USUAL_TURNS = 10;
@@ -31,19 +29,8 @@ public final class AgentCommand extends BenchCommand {
     /** Room for what a chat template adds to each turn. */
     private static final int TEMPLATE_TOKENS = 64;
 
-    @Option(
-            names = "--model",
-            required = true,
-            paramLabel = "FILE",
-            description = "A GGUF file with a long enough context.")
-    @SuppressWarnings("NullAway.Init")
-    private Path model;
-
-    @Option(
-            names = "--ollama",
-            paramLabel = "PROGRAM",
-            description = "The ollama to race against; without it, Shoal alone is measured.")
-    private @Nullable Path ollama;
+    @Mixin
+    private final OllamaOption ollama = new OllamaOption();
 
     @Option(
             names = "--scale",
@@ -81,29 +68,25 @@ public final class AgentCommand extends BenchCommand {
                 .setting("turns", trace.requests().size())
                 .setting("scale", scale)
                 .setting("threads", threads);
-        Path scratch = Files.createTempDirectory("shoal-agent-");
-        try {
-            Replay two = onTwo(report, trace, scratch);
-            Replay one;
-            try (var alone = machine(scratch.resolve("alone"), "up", model.toString())) {
-                one = replay(report, trace, "one machine", alone);
-            }
-            report.ratio("whole replay: two machines over one", one.seconds() / two.seconds(), 1.6);
-            report.ratio("answers: two machines over one", two.answerRate() / one.answerRate(), 0.95);
-            if (!one.answers().equals(two.answers())) {
-                report.fail("two machines gave other answers than one.");
-            }
-            if (ollama != null) {
-                try (var rival = new DailyServer(DailyServer.ollama(ollama, model, scratch))) {
-                    double seconds = replay(report, trace, OLLAMA, rival).seconds();
-                    report.ratio("whole replay: one machine over Ollama", seconds / one.seconds(), 2.5);
-                    report.ratio("whole replay: two machines over Ollama", seconds / two.seconds(), 4);
-                }
-            }
-            return report;
-        } finally {
-            CommandPeer.delete(scratch);
+        Path scratch = scratch();
+        Replay two = onTwo(report, trace, scratch);
+        Replay one;
+        try (var alone = machine(scratch.resolve("alone"), "up", model.toString())) {
+            one = replay(report, trace, "one machine", alone);
         }
+        report.ratio("whole replay: two machines over one", one.seconds() / two.seconds(), 1.6);
+        report.ratio("answers: two machines over one", two.answerRate() / one.answerRate(), 0.95);
+        if (!one.answers().equals(two.answers())) {
+            report.fail("two machines gave other answers than one.");
+        }
+        if (ollama.program != null) {
+            try (var rival = new DailyServer(DailyServer.ollama(ollama.program, model, scratch))) {
+                double seconds = replay(report, trace, OLLAMA, rival).seconds();
+                report.ratio("whole replay: one machine over Ollama", seconds / one.seconds(), 2.5);
+                report.ratio("whole replay: two machines over Ollama", seconds / two.seconds(), 4);
+            }
+        }
+        return report;
     }
 
     private AgentTrace trace() throws IOException {

@@ -1,7 +1,6 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,12 +13,12 @@ import java.util.Objects;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.codec.base.Bounds;
-import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.testbed.HttpCrowd;
 
 /** Races {@code shoal up} against llama-server and Ollama, under ever more clients. */
@@ -45,8 +44,8 @@ public final class CrowdCommand extends BenchCommand {
     @Option(names = "--llama-server", paramLabel = "PROGRAM", description = "A llama-server to race against.")
     private @Nullable Path llamaServer;
 
-    @Option(names = "--ollama", paramLabel = "PROGRAM", description = "An ollama to race against.")
-    private @Nullable Path ollama;
+    @Mixin
+    private final OllamaOption ollama = new OllamaOption();
 
     @Option(
             names = "--clients",
@@ -81,16 +80,12 @@ public final class CrowdCommand extends BenchCommand {
         var report = new Report("crowd", Machine.measured())
                 .setting("seconds", seconds)
                 .setting("rivals' slots", slots);
-        Path scratch = Files.createTempDirectory("shoal-crowd-");
-        try {
-            if (chat != null) {
-                race(report, CrowdWork.CHAT, chat, scratch.resolve("chat"));
-            }
-            if (embedder != null) {
-                race(report, CrowdWork.EMBEDDING, embedder, scratch.resolve("embedding"));
-            }
-        } finally {
-            CommandPeer.delete(scratch);
+        Path scratch = scratch();
+        if (chat != null) {
+            race(report, CrowdWork.CHAT, chat, scratch.resolve("chat"));
+        }
+        if (embedder != null) {
+            race(report, CrowdWork.EMBEDDING, embedder, scratch.resolve("embedding"));
         }
         return report;
     }
@@ -202,8 +197,8 @@ public final class CrowdCommand extends BenchCommand {
             }
             rivals.add(DailyServer.llamaServer(llamaServer, model, scratch, options));
         }
-        if (ollama != null) {
-            rivals.add(DailyServer.ollama(ollama, model, scratch));
+        if (ollama.program != null) {
+            rivals.add(DailyServer.ollama(ollama.program, model, scratch));
             rivals.getLast()
                     .command()
                     .environment()

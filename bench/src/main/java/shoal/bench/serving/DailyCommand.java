@@ -1,7 +1,6 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,38 +14,29 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bench.race.ShoalSide;
-import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
 import shoal.codec.base.Bounds;
-import shoal.verticles.cli.files.CommandPeer;
 
 /** Races {@code shoal up} against {@code ollama serve} in what a person meets each day: the start, the first answers, memory, and rest. */
 @Command(
         name = "daily",
         description =
                 "shoal up beside ollama serve, with one file and default settings: start, answers, memory and idle use. Linux only.")
-public final class DailyCommand extends BenchCommand {
+public final class DailyCommand extends ModelFileCommand {
     private static final int TOKENS = 48;
     private static final int LATER_ANSWERS = 6;
     private static final int AT_ONCE = 4;
     private static final double AIM_OF_ENGINE = 0.95;
     private static final Duration WINDOW = Duration.ofSeconds(20);
 
-    @Option(names = "--model", required = true, paramLabel = "FILE", description = "A GGUF file.")
-    @SuppressWarnings("NullAway.Init")
-    private Path model;
-
-    @Option(
-            names = "--ollama",
-            paramLabel = "PROGRAM",
-            description = "The ollama to race against; without it, Shoal alone is measured.")
-    private @Nullable Path ollama;
+    @Mixin
+    private final OllamaOption ollama = new OllamaOption();
 
     @Option(
             names = "--rounds",
@@ -88,54 +78,50 @@ public final class DailyCommand extends BenchCommand {
         var report = new Report("daily", Machine.measured())
                 .setting("model", String.valueOf(model.getFileName()))
                 .setting("rounds", rounds);
-        Path scratch = Files.createTempDirectory("shoal-daily-");
-        try {
-            var sides = new LinkedHashMap<DailyServer.Launch, List<Round>>();
-            sides.put(DailyServer.shoal(scratch, "up", model.toString(), "--no-port-mapping"), new ArrayList<>());
-            if (ollama != null) {
-                sides.put(DailyServer.ollama(ollama, model, scratch), new ArrayList<>());
-            }
-            var idle = new HashMap<DailyServer.Launch, Double>();
-            // The first round only lets each hash the file, as it does once in its life.
-            for (int round = 0; round <= rounds; round++) {
-                for (DailyServer.Launch side : sides.keySet()) {
-                    progress("daily: " + side.name() + (round == 0 ? ", first start" : ", round " + round) + " …");
-                    try (var server = new DailyServer(side)) {
-                        DailyServer.Answer first = server.firstAnswer(prompt(), round == 0 ? 2 : TOKENS);
-                        if (round == 0) {
-                            report.setting(side.name() + "'s first start, s", first.sinceStartSeconds());
-                            continue;
-                        }
-                        sides.get(side)
-                                .add(new Round(
-                                        first.sinceStartSeconds(),
-                                        first.rate(),
-                                        laterRate(server),
-                                        server.residentBytes() / 1e6,
-                                        server.threads(),
-                                        togetherRate(server)));
-                        if (round == rounds) {
-                            Thread.sleep(Duration.ofSeconds(restSeconds));
-                            idle.put(side, server.percentOfACore(WINDOW));
-                        }
+        Path scratch = scratch();
+        var sides = new LinkedHashMap<DailyServer.Launch, List<Round>>();
+        sides.put(DailyServer.shoal(scratch, "up", model.toString(), "--no-port-mapping"), new ArrayList<>());
+        if (ollama.program != null) {
+            sides.put(DailyServer.ollama(ollama.program, model, scratch), new ArrayList<>());
+        }
+        var idle = new HashMap<DailyServer.Launch, Double>();
+        // The first round only lets each hash the file, as it does once in its life.
+        for (int round = 0; round <= rounds; round++) {
+            for (DailyServer.Launch side : sides.keySet()) {
+                progress("daily: " + side.name() + (round == 0 ? ", first start" : ", round " + round) + " …");
+                try (var server = new DailyServer(side)) {
+                    DailyServer.Answer first = server.firstAnswer(prompt(), round == 0 ? 2 : TOKENS);
+                    if (round == 0) {
+                        report.setting(side.name() + "'s first start, s", first.sinceStartSeconds());
+                        continue;
+                    }
+                    sides.get(side)
+                            .add(new Round(
+                                    first.sinceStartSeconds(),
+                                    first.rate(),
+                                    laterRate(server),
+                                    server.residentBytes() / 1e6,
+                                    server.threads(),
+                                    togetherRate(server)));
+                    if (round == rounds) {
+                        Thread.sleep(Duration.ofSeconds(restSeconds));
+                        idle.put(side, server.percentOfACore(WINDOW));
                     }
                 }
             }
-            sides.forEach((side, all) -> report.row(
-                    "what", side.name(),
-                    "start to first token, s", median(all, Round::startSeconds),
-                    "first answer, tokens/s", median(all, Round::firstRate),
-                    "later answers, tokens/s", median(all, Round::laterRate),
-                    "four at once, tokens/s", median(all, Round::togetherRate),
-                    "MB", median(all, Round::megabytes),
-                    "threads", Math.round(median(all, Round::threads)),
-                    "idle, % of a core", idle.getOrDefault(side, Double.NaN)));
-            compare(report, List.copyOf(sides.values()));
-            compareWithEngine(report, scratch);
-            return report;
-        } finally {
-            CommandPeer.delete(scratch);
         }
+        sides.forEach((side, all) -> report.row(
+                "what", side.name(),
+                "start to first token, s", median(all, Round::startSeconds),
+                "first answer, tokens/s", median(all, Round::firstRate),
+                "later answers, tokens/s", median(all, Round::laterRate),
+                "four at once, tokens/s", median(all, Round::togetherRate),
+                "MB", median(all, Round::megabytes),
+                "threads", Math.round(median(all, Round::threads)),
+                "idle, % of a core", idle.getOrDefault(side, Double.NaN)));
+        compare(report, List.copyOf(sides.values()));
+        compareWithEngine(report, scratch);
+        return report;
     }
 
     /** The prompts have about so many tokens. */

@@ -2,7 +2,6 @@ package shoal.bench.serving;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -25,7 +24,6 @@ import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
 import shoal.bench.serving.DailyServer.Reply;
 import shoal.bench.serving.DraftSide.Layout;
-import shoal.verticles.cli.files.CommandPeer;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Speculative decoding beside plain decoding and Ollama. The sides keep running, and take turns prompt by prompt. */
@@ -57,23 +55,18 @@ final class Drafts {
     }
 
     /** @param named the sibling; null for the model's Q4_0 form */
-    void measure(@Nullable Path named) throws IOException, InterruptedException {
-        Path scratch = Files.createTempDirectory("shoal-drafts-");
-        try {
-            Path sibling = named != null ? named : DraftModels.quantised(settings.model(), scratch);
-            report.setting("sibling", String.valueOf(sibling.getFileName()))
-                    .setting("prompts", options.tuning ? "for tuning" : "for reporting");
-            for (Layout layout : Layout.values()) {
-                List<String> kinds = options.kinds.stream()
-                        .distinct()
-                        .filter(kind -> layoutOf(kind) == layout)
-                        .toList();
-                if (!kinds.isEmpty()) {
-                    measure(layout, kinds, sibling, scratch);
-                }
+    void measure(@Nullable Path named, Path scratch) throws IOException, InterruptedException {
+        Path sibling = named != null ? named : DraftModels.quantised(settings.model(), scratch);
+        report.setting("sibling", String.valueOf(sibling.getFileName()))
+                .setting("prompts", options.tuning ? "for tuning" : "for reporting");
+        for (Layout layout : Layout.values()) {
+            List<String> kinds = options.kinds.stream()
+                    .distinct()
+                    .filter(kind -> layoutOf(kind) == layout)
+                    .toList();
+            if (!kinds.isEmpty()) {
+                measure(layout, kinds, sibling, scratch);
             }
-        } finally {
-            CommandPeer.delete(scratch);
         }
     }
 

@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import shoal.bench.race.ModelCacheOption;
 import shoal.bench.race.RandomModels;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
@@ -79,11 +81,8 @@ public final class HomeCommand extends BenchCommand {
     @Option(names = "--logs", paramLabel = "DIR", description = "Where to keep what the machines printed.")
     private @Nullable Path logs;
 
-    @Option(
-            names = "--cache",
-            paramLabel = "DIR",
-            description = "Where random models are kept for the next time; else .shoal/bench beside the script.")
-    private @Nullable Path cache;
+    @Mixin
+    private final ModelCacheOption cache = new ModelCacheOption();
 
     @Override
     protected Report measure() throws IOException, InterruptedException {
@@ -101,7 +100,7 @@ public final class HomeCommand extends BenchCommand {
         }
         Path file = (model != null
                         ? Models.resolve(model, Environment.ofProcess())
-                        : RandomModels.get(cache, like, FileType.of(type), HomeCommand::progress))
+                        : RandomModels.get(cache.folder, like, FileType.of(type), HomeCommand::progress))
                 .toAbsolutePath();
         var report = new Report("home", Machine.described())
                 .setting("model", String.valueOf(file.getFileName()))

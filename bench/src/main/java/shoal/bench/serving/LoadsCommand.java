@@ -1,7 +1,6 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,36 +14,27 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
 import shoal.codec.base.Bounds;
-import shoal.verticles.cli.files.CommandPeer;
 
 /** Measures loading on demand: the return to an unloaded model, what many loads leave behind, and what a replica gains. */
 @Command(
         name = "loads",
         description =
                 "Loading on demand: the return to a model beside Ollama's, what loads leave behind, and two replicas beside one. Linux only.")
-public final class LoadsCommand extends BenchCommand {
+public final class LoadsCommand extends ModelFileCommand {
     private static final int TOKENS = 48;
 
     /** Ollama's runner ends a moment after it is no longer listed. */
     private static final Duration PAUSE = Duration.ofSeconds(1);
 
-    @Option(names = "--model", required = true, paramLabel = "FILE", description = "A GGUF file.")
-    @SuppressWarnings("NullAway.Init")
-    private Path model;
-
-    @Option(
-            names = "--ollama",
-            paramLabel = "PROGRAM",
-            description = "The ollama to race against; without it, there is no race.")
-    private @Nullable Path ollama;
+    @Mixin
+    private final OllamaOption ollama = new OllamaOption();
 
     @Option(
             names = "--rounds",
@@ -81,22 +71,18 @@ public final class LoadsCommand extends BenchCommand {
         Bounds.requireRange("--rounds", rounds, 1, 100);
         Bounds.requireRange("--answers", answers, 1, 1000);
         var report = new Report("loads", Machine.measured()).setting("model", String.valueOf(model.getFileName()));
-        Path scratch = Files.createTempDirectory("shoal-loads-");
-        try {
-            try (DailyServer ours = owner(scratch.resolve("alone"), UnaryOperator.identity())) {
-                ours.answer(prompt(), TOKENS);
-                if (ollama != null) {
-                    race(report, ours, DailyServer.ollama(ollama, model, scratch));
-                }
-                cycle(report, ours);
+        Path scratch = scratch();
+        try (DailyServer ours = owner(scratch.resolve("alone"), UnaryOperator.identity())) {
+            ours.answer(prompt(), TOKENS);
+            if (ollama.program != null) {
+                race(report, ours, DailyServer.ollama(ollama.program, model, scratch));
             }
-            if (clients > 1) {
-                replicate(report, scratch);
-            }
-            return report;
-        } finally {
-            CommandPeer.delete(scratch);
+            cycle(report, ours);
         }
+        if (clients > 1) {
+            replicate(report, scratch);
+        }
+        return report;
     }
 
     private DailyServer owner(Path folder, UnaryOperator<DailyServer.Launch> placed)

@@ -12,6 +12,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.bench.race.Dllama;
+import shoal.bench.race.ModelCacheOption;
 import shoal.bench.race.RandomModels;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
@@ -173,11 +174,8 @@ public final class ServingCommand extends BenchCommand {
                     "For rpc, a folder with llama.cpp's rpc-server and llama-bench, built with GGML_RPC; for together, one with distributed-llama's dllama.")
     private @Nullable Path peer;
 
-    @Option(
-            names = "--cache",
-            paramLabel = "DIR",
-            description = "Where random models are kept for the next time; else .shoal/bench beside the script.")
-    private @Nullable Path cache;
+    @Mixin
+    private final ModelCacheOption cache = new ModelCacheOption();
 
     /** What all parts need. */
     record Settings(
@@ -264,7 +262,7 @@ public final class ServingCommand extends BenchCommand {
             String sibling =
                     drafts.sibling == null && DraftModels.MODEL.equals(model) ? DraftModels.SIBLING : drafts.sibling;
             new Drafts(settings, drafts, report, ServingCommand::progress)
-                    .measure(sibling == null ? null : Models.resolve(sibling, Environment.ofProcess()));
+                    .measure(sibling == null ? null : Models.resolve(sibling, Environment.ofProcess()), scratch());
         }
         Path binaries = peer;
         if (parts.contains("rpc") && binaries != null) {
@@ -297,7 +295,7 @@ public final class ServingCommand extends BenchCommand {
         } else {
             for (String shape : like == null ? TOGETHER_SHAPES : List.of(like)) {
                 models.add(RandomModels.get(
-                        cache, shape, FileType.of(type == null ? "Q4_K_M" : type), ServingCommand::progress));
+                        cache.folder, shape, FileType.of(type == null ? "Q4_K_M" : type), ServingCommand::progress));
             }
         }
         int tokens = Objects.requireNonNullElse(chosenTokens, TOGETHER_TOKENS);
@@ -322,6 +320,7 @@ public final class ServingCommand extends BenchCommand {
         String shape = like != null ? like : parts.contains("fairness") ? "gemma3-1b" : "llama-1b";
         return model != null
                 ? Models.resolve(model, Environment.ofProcess())
-                : RandomModels.get(cache, shape, FileType.of(type == null ? "Q8_0" : type), ServingCommand::progress);
+                : RandomModels.get(
+                        cache.folder, shape, FileType.of(type == null ? "Q8_0" : type), ServingCommand::progress);
     }
 }

@@ -1,7 +1,6 @@
 package shoal.bench.serving;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,11 +9,9 @@ import java.util.List;
 import java.util.Locale;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.codec.base.Bounds;
-import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.JsonNode;
@@ -27,7 +24,7 @@ import tools.jackson.databind.JsonNode;
         name = "unequal",
         description =
                 "Unequal machines under load, with a model that needs several: their share of their summed rates. Needs root.")
-public final class UnequalCommand extends BenchCommand {
+public final class UnequalCommand extends ModelFileCommand {
     private static final int CLIENTS_A_MACHINE = 6;
 
     /** A longer load would be planned for, with the speeds of machines that still share all cores. */
@@ -37,10 +34,6 @@ public final class UnequalCommand extends BenchCommand {
     private static final double MOST_CORES = 0.8;
 
     private static final Duration GLANCE = Duration.ofSeconds(10);
-
-    @Option(names = "--model", required = true, paramLabel = "FILE", description = "A GGUF file.")
-    @SuppressWarnings("NullAway.Init")
-    private Path model;
 
     @Option(names = "--memory", required = true, paramLabel = "BYTES", description = "What each machine offers.")
     private long memoryBytes;
@@ -75,7 +68,7 @@ public final class UnequalCommand extends BenchCommand {
                 .setting("model", String.valueOf(model.getFileName()))
                 .setting("memory", memoryBytes)
                 .setting("cores", cores.toString());
-        Path scratch = Files.createTempDirectory("shoal-unequal-");
+        Path scratch = scratch();
         try (var quotas = new CpuQuota()) {
             double withoutOverhead = wholeModelOn(few(all), 0, scratch.resolve("few"), quotas);
             double summed = wholeModelOn(cores, 3 * seconds, scratch.resolve("each"), quotas);
@@ -91,7 +84,6 @@ public final class UnequalCommand extends BenchCommand {
             return report;
         } finally {
             stopAll();
-            CommandPeer.delete(scratch);
         }
     }
 
