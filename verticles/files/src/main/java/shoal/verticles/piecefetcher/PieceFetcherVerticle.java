@@ -76,28 +76,19 @@ public final class PieceFetcherVerticle extends VerticleBase {
             Profile profile,
             List<Endpoint> origins) {
         this(
-                environment,
                 endpoint,
                 store,
                 bus,
                 profile,
                 origins,
-                new HttpDownloadClient(environment.variables(), new HubToken(environment.variables())));
+                new HttpDownloadClient(environment.variables(), new HubToken(environment.variables())),
+                ExternalModelScanner.allowedBy(environment, profile));
     }
 
-    /** @param web the client for web seeds */
-    public PieceFetcherVerticle(
-            Environment environment,
-            PeerNetwork endpoint,
-            ModelFileStore store,
-            CommandBus bus,
-            Profile profile,
-            List<Endpoint> origins,
-            HttpDownloadClient web) {
-        this(endpoint, store, bus, profile, origins, web, ExternalModelScanner.allowedBy(environment, profile));
-    }
-
-    /** @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker */
+    /**
+     * @param web the client for web seeds
+     * @param otherFiles GGUF files on this machine that are used before anything is fetched; it is called on a worker
+     */
     public PieceFetcherVerticle(
             PeerNetwork endpoint,
             ModelFileStore store,

@@ -33,13 +33,15 @@ public final class PieceServerVerticle extends VerticleBase {
     private final ModelFileStore store;
     private final CommandBus bus;
     private final Profile profile;
-    private final Set<Path> directories;
+    private final Set<Path> directories = new LinkedHashSet<>();
     private final List<Path> files;
     private volatile @Nullable PieceUploader uploads;
     private @Nullable SeedDirectories seeds;
 
     public PieceServerVerticle(PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile) {
-        this(endpoint, store, bus, profile, directories(store, profile), List.of());
+        this(endpoint, store, bus, profile, List.of());
+        directories.add(store.shardsDirectory().toAbsolutePath().normalize());
+        directories.add(profile.store().shardsPath().toAbsolutePath().normalize());
     }
 
     /**
@@ -49,17 +51,6 @@ public final class PieceServerVerticle extends VerticleBase {
      */
     public PieceServerVerticle(
             PeerNetwork endpoint, ModelFileStore store, CommandBus bus, Profile profile, List<Path> files) {
-        this(endpoint, store, bus, profile, Set.of(), files);
-    }
-
-    private PieceServerVerticle(
-            PeerNetwork endpoint,
-            ModelFileStore store,
-            CommandBus bus,
-            Profile profile,
-            Set<Path> directories,
-            List<Path> files) {
-        this.directories = directories;
         this.files =
                 files.stream().map(file -> file.toAbsolutePath().normalize()).toList();
         this.endpoint = endpoint;
@@ -127,13 +118,6 @@ public final class PieceServerVerticle extends VerticleBase {
         vertx.setTimer(mostMillis, _ -> over.tryComplete());
         context.runOnContext(_ -> sending.alone().onSuccess(over::tryComplete));
         return over.future();
-    }
-
-    private static Set<Path> directories(ModelFileStore store, Profile profile) {
-        var directories = new LinkedHashSet<Path>();
-        directories.add(store.shardsDirectory().toAbsolutePath().normalize());
-        directories.add(profile.store().shardsPath().toAbsolutePath().normalize());
-        return directories;
     }
 
     /**

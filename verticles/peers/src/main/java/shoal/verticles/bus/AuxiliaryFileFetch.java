@@ -12,8 +12,7 @@ public final class AuxiliaryFileFetch {
 
     /** Completes with where the file lies, once all of it is in the store. */
     public static Future<Path> whole(CommandBus bus, Frame.FileEntry file) {
-        var wish = new TransferMessage.FetchFile(
-                file.piecesRoot(), file.name(), List.of(), new TransferMessage.Part.Whole(), file.size(), null);
+        var wish = TransferMessage.FetchFile.of(file, new TransferMessage.Part.Whole());
         return bus.ask(BusAddresses.FETCH, wish).map(TransferMessage.FileFetched::path);
     }
 

@@ -69,24 +69,17 @@ public interface TransferMessage {
             Urgency urgency,
             boolean mayRelay) {
         /** With the urgency that such a part usually has. */
-        public FetchFile(
-                Hash256 hash,
-                String name,
-                List<Contact> hints,
-                Part part,
-                long size,
-                @Nullable Path folder,
-                List<Endpoint> strangers) {
-            this(hash, name, hints, part, size, folder, strangers, part.usualUrgency(), true);
-        }
-
         public FetchFile(Hash256 hash, String name, List<Contact> hints, Part part, long size, @Nullable Path folder) {
-            this(hash, name, hints, part, size, folder, List.of());
+            this(hash, name, hints, part, size, folder, List.of(), part.usualUrgency(), true);
         }
 
         /** All of it. */
         public FetchFile(Hash256 hash, String name, List<Contact> hints) {
             this(hash, name, hints, new Part.Whole(), 0, null);
+        }
+
+        public static FetchFile of(Frame.FileEntry file, Part part) {
+            return new FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
         }
 
         /** A file without a given name takes the one that it has at its source. */

@@ -42,7 +42,7 @@ record AdapterImport(ModelsContext host, String name, ModelFiles original, Model
                 .await(host.bus()
                         .ask(
                                 BusAddresses.FETCH,
-                                ModelShareFetch.part(original.weights(), new TransferMessage.Part.Header())))
+                                TransferMessage.FetchFile.of(original.weights(), new TransferMessage.Part.Header())))
                 .path();
         try (ModelFile model = ServedModel.openHeader(header)) {
             Path adapter = names.adapter().isEmpty() ? null : make(names.adapter(), true, model, made);

@@ -219,7 +219,7 @@ final class LayerPrefetcher {
                 .await(host.bus()
                         .ask(
                                 BusAddresses.FETCH,
-                                ModelShareFetch.part(files.weights(), new TransferMessage.Part.Header())));
+                                TransferMessage.FetchFile.of(files.weights(), new TransferMessage.Part.Header())));
         StoredFile here = host.store().find(files.root()).orElseThrow();
         Bitfield pieces = RequiredPieces.of(here, part).pieces();
         long lacking = pieces.minus(here.verified()).sizeIn(here.metainfo().pieces());
@@ -232,6 +232,7 @@ final class LayerPrefetcher {
                 .await(host.bus()
                         .ask(
                                 BusAddresses.FETCH,
-                                ModelShareFetch.part(files.weights(), part).as(Urgency.SOON)));
+                                TransferMessage.FetchFile.of(files.weights(), part)
+                                        .as(Urgency.SOON)));
     }
 }

@@ -57,7 +57,9 @@ record LegacyModelList(ModelsContext host, PeerNetwork peers) {
             throws IOException {
         Path header = host.bus()
                 .await(host.bus()
-                        .ask(BusAddresses.FETCH, ModelShareFetch.part(weights, new TransferMessage.Part.Header())))
+                        .ask(
+                                BusAddresses.FETCH,
+                                TransferMessage.FetchFile.of(weights, new TransferMessage.Part.Header())))
                 .path();
         ModelFiles files = LocalModelFiles.whole(
                 header,

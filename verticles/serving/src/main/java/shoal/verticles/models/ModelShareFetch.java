@@ -121,7 +121,7 @@ final class ModelShareFetch {
         if (!host.disk().hasWhole(files.root())
                 && !files.origins().isEmpty()
                 && host.book().right().includes(Right.COMPUTE)) {
-            fetch(part(files.weights(), new TransferMessage.Part.Header()));
+            fetch(TransferMessage.FetchFile.of(files.weights(), new TransferMessage.Part.Header()));
             bringShare(host.store().find(files.root()).orElseThrow());
         }
         owedBytes = 0;
@@ -130,7 +130,7 @@ final class ModelShareFetch {
             if (!ended
                     && host.book().right().includes(Right.COMPUTE)
                     && !host.disk().hasWhole(overlay.piecesRoot())) {
-                fetch(part(overlay, new TransferMessage.Part.Whole()));
+                fetch(TransferMessage.FetchFile.of(overlay, new TransferMessage.Part.Whole()));
             }
         }
         for (Frame.FileEntry file : files.all()) {
@@ -179,10 +179,6 @@ final class ModelShareFetch {
                 .filter(other -> other.root().equals(files.root()))
                 .flatMap(other -> other.overlays().all().stream())
                 .toList();
-    }
-
-    static TransferMessage.FetchFile part(Frame.FileEntry file, TransferMessage.Part part) {
-        return new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
     }
 
     private void fetch(TransferMessage.FetchFile wish) {

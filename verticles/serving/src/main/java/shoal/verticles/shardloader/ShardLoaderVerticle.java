@@ -272,9 +272,8 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private Future<Result.ShardReady> fetch(Command.LoadShard command, Hash256 hash, String name) {
         List<Endpoint> strangers = openLink(command.link());
-        Function<TransferMessage.Part, TransferMessage.FetchFile> wish =
-                part -> new TransferMessage.FetchFile(hash, name, List.of(), part, command.size(), null, strangers)
-                        .as(command.urgency());
+        Function<TransferMessage.Part, TransferMessage.FetchFile> wish = part -> new TransferMessage.FetchFile(
+                hash, name, List.of(), part, command.size(), null, strangers, command.urgency(), true);
         if (experts == null) {
             return fetchLayers(command, hash, name, strangers);
         }
@@ -306,8 +305,15 @@ public final class ShardLoaderVerticle extends VerticleBase {
             }
         });
         var wish = new TransferMessage.FetchFile(
-                        shard.hash, shard.name, List.of(), partOf(command), command.size(), null, strangers)
-                .as(command.urgency());
+                shard.hash,
+                shard.name,
+                List.of(),
+                partOf(command),
+                command.size(),
+                null,
+                strangers,
+                command.urgency(),
+                true);
         ask(command, wish)
                 .onSuccess(_ -> {
                     shard.reports.whole();

@@ -195,8 +195,7 @@ public final class CopyRoutes {
     }
 
     private Future<Path> fetch(RoutingContext request, Frame.FileEntry file, TransferMessage.Part part) {
-        var wish = new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
-                .as(Urgency.SOON);
+        var wish = TransferMessage.FetchFile.of(file, part).as(Urgency.SOON);
         request.addEndHandler(ended -> {
             if (ended.failed()
                     && part instanceof TransferMessage.Part.Ranges) { // Other pages may wait for the same header.

@@ -50,6 +50,7 @@ import shoal.verticles.config.Links;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.config.TextFile;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.hub.ExternalModelScanner;
 import shoal.verticles.hub.HubToken;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.piecefetcher.PieceFetcherVerticle;
@@ -282,8 +283,9 @@ public final class FetchCommand implements Callable<Integer> {
             var server = new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile);
             var serving = new ArrayList<>(List.of(BlockingWait.await(
                     peer.deploy(server)))); // The pieces that have arrived are served to other downloaders.
+            var others = ExternalModelScanner.allowedBy(environment, peer.profile);
             BlockingWait.await(peer.deploy(new PieceFetcherVerticle(
-                    environment, peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web)));
+                    peer.endpoint, peer.store, peer.bus, peer.profile, List.copyOf(origins), web, others)));
             if (lookIn.isEmpty()) { // Otherwise the fetcher may be busy verifying local data.
                 String idle = "No source has sent any data yet. Shoal tries for " + stallSeconds
                         + " s in all; Ctrl-C ends it.";

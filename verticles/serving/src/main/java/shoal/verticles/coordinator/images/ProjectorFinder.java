@@ -160,8 +160,7 @@ public final class ProjectorFinder {
     }
 
     private Future<Found> read(ServedModel model, Frame.FileEntry file) {
-        var wish = new TransferMessage.FetchFile(
-                file.piecesRoot(), file.name(), List.of(), new TransferMessage.Part.Header(), file.size(), null);
+        var wish = TransferMessage.FetchFile.of(file, new TransferMessage.Part.Header());
         return bus.ask(BusAddresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> {
                     try (ModelFile start = ModelFile.openSparse(fetched.path(), Presence.ALL)) {

@@ -113,9 +113,7 @@ public final class DraftModelFinder {
     private Future<Path> fetch(Frame.FileEntry file, TransferMessage.Part part) {
         return bus.ask(
                         BusAddresses.FETCH,
-                        new TransferMessage.FetchFile(
-                                        file.piecesRoot(), file.name(), List.of(), part, file.size(), null)
-                                .as(Urgency.SPEEDUP))
+                        TransferMessage.FetchFile.of(file, part).as(Urgency.SPEEDUP))
                 .map(fetched -> fetched.path());
     }
 }
