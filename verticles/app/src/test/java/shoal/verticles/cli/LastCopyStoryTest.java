@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,10 +17,15 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.Pieces;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.lab.Run;
+import shoal.verticles.store.FileHasher;
+import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -348,5 +354,29 @@ final class LastCopyStoryTest {
                 .lines()
                 .filter(line -> line.contains("asking 7 machines for their disks"))
                 .count();
+    }
+
+    @Test
+    void aMirrorThatEndedRightAfterItsLastPieceFinishesItsCopy() throws Exception {
+        Computer desk = testbed.on("desk");
+        Computer laptop = testbed.on("laptop");
+        laptop.command("join", Computer.code(desk.command("up", "-d")), "-d");
+        laptop.command("down");
+        Path file = pull(desk, "tales.gguf", 2);
+        byte[] bytes = Files.readAllBytes(file);
+        Path root = laptop.home.resolve(".shoal/join/node");
+        try (var store = ModelFileStore.open(root, BlockHasher.plain())) {
+            Metainfo copy = new FileHasher(store.hasher()).hash(file);
+            store.begin(copy);
+            Pieces pieces = copy.pieces();
+            for (int piece = 0; piece < pieces.count(); piece++) {
+                var data = ByteBuffer.wrap(bytes, (int) pieces.offsetOf(piece), pieces.sizeOf(piece));
+                assertTrue(store.write(copy.piecesRoot(), piece, data));
+            }
+        }
+
+        laptop.command("join", "-d");
+
+        Testbed.await(() -> Files.exists(root.resolve("shards/tales.gguf")), () -> "the copy is still a partial file");
     }
 }

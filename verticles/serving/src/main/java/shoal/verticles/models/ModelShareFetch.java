@@ -142,6 +142,8 @@ final class ModelShareFetch {
                     throw new IOException("the disk has no room for a copy");
                 }
                 copy(file, isMirror);
+            } else if (host.store().find(file.piecesRoot()).orElse(null) instanceof StoredFile here && here.isWhole()) {
+                host.store().settle(file.piecesRoot()); // The machine may have ended right after the last piece.
             }
         }
     }
