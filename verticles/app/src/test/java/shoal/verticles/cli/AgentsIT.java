@@ -176,8 +176,9 @@ final class AgentsIT {
                             "--config=model_provider=usual",
                             "--config=model_providers.shoal.stream_max_retries=0",
                             "--skip-git-repo-check",
+                            // Codex's sandbox fails to start if another test removes a network namespace meanwhile.
                             "--sandbox",
-                            "workspace-write",
+                            "danger-full-access",
                             TASK));
             killed.get();
         }
