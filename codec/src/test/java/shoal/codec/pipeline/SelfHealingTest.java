@@ -201,7 +201,7 @@ final class SelfHealingTest {
 
     /** Everything at once, on unlike nodes and an unsplit model. The world checks each effect; nodes 0 to 2 are the private ones. */
     @ParameterizedTest
-    @SeedSource(value = 400, quick = 20)
+    @SeedSource(value = 400, quick = 20, failed = 1974737722848617620L)
     void whateverHappensTheSwarmServesAgainOnceItCan(long seed) {
         Set<NodeId> own = Set.of(UpkeepWorld.id(0), UpkeepWorld.id(1), UpkeepWorld.id(2));
         Privacy privacy = seed % 2 == 0 ? new Privacy(own, Set.of(0, 7)) : Privacy.NONE;

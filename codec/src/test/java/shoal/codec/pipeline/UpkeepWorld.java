@@ -50,6 +50,9 @@ final class UpkeepWorld extends PlainSurroundings {
     static final long LAYER_BYTES = 100;
     private static final NodeId COORDINATOR = id(-1);
 
+    /** The planner refuses a part that takes hours, so {@link LikeSpeeds.Settled#nanos} caps a real node's time too. */
+    private static final long SLOWEST_LAYER_NANOS = Duration.ofHours(1).toNanos();
+
     final Simulation simulation;
     final RandomGenerator random;
     final Upkeep upkeep;
@@ -174,7 +177,7 @@ final class UpkeepWorld extends PlainSurroundings {
         }
 
         void slowDown() {
-            layerNanos *= 10;
+            layerNanos = Math.min(10 * layerNanos, SLOWEST_LAYER_NANOS);
             feed(new UpkeepInput.Slow(id));
         }
 
