@@ -64,6 +64,9 @@ final class SendWindow {
     private long leastRoundTripNanos = Long.MAX_VALUE;
     private long deviationNanos;
 
+    /** The longest round trip of a packet that others overtook. It fades over some hundred samples, since a path may stop reordering. */
+    private long overtakenNanos;
+
     SendWindow(int firstSequence, int packetBytes) {
         congestion = new Ledbat(packetBytes, MAX_PACKETS * packetBytes);
         oldest = firstSequence;
@@ -143,12 +146,12 @@ final class SendWindow {
         long arrivedBefore = latestArrived;
         int bytes = 0;
         while (oldest <= ack) {
-            bytes += arrived(oldest++, nowNanos);
+            bytes += arrived(oldest++, arrivedBefore, nowNanos);
         }
         ByteBuffer bits = packet.selective();
         for (int i = 0; i < 8 * bits.limit() && ack + 2 + i < next; i++) {
             if ((bits.get(i >> 3) >> (i & 7) & 1) != 0) {
-                bytes += arrived(ack + 2 + i, nowNanos);
+                bytes += arrived(ack + 2 + i, arrivedBefore, nowNanos);
             }
         }
         if (latestArrived > arrivedBefore) {
@@ -163,7 +166,7 @@ final class SendWindow {
         return bytes > 0;
     }
 
-    private int arrived(long sequence, long nowNanos) {
+    private int arrived(long sequence, long arrivedBefore, long nowNanos) {
         Segment segment = slots[slot(sequence)];
         if (segment == null) {
             return 0;
@@ -184,11 +187,14 @@ final class SendWindow {
                 lastRoundTripNanos = took;
                 leastRoundTripNanos = Math.min(leastRoundTripNanos, took);
             }
+        } else if (segment.transmissions == 1 && segment.order < arrivedBefore) {
+            overtakenNanos = Math.max(overtakenNanos, took);
         }
         return segment.payload.remaining();
     }
 
     private void smooth() {
+        overtakenNanos -= overtakenNanos / 256;
         if (roundTripNanos < 0) {
             roundTripNanos = lastRoundTripNanos;
             deviationNanos = lastRoundTripNanos / 2;
@@ -233,9 +239,8 @@ final class SendWindow {
     private long overdueNanos() {
         Segment first = flying.getFirst();
         long usual = Math.max(roundTripNanos, lastRoundTripNanos);
-        return first.order < latestArrived
-                ? first.sentNanos + usual + Math.max(usual / 4, 2 * deviationNanos) + MILLI
-                : Long.MAX_VALUE;
+        long patience = Math.max(usual + 2 * deviationNanos, Math.max(usual, overtakenNanos) * 5 / 4);
+        return first.order < latestArrived ? first.sentNanos + patience + MILLI : Long.MAX_VALUE;
     }
 
     private static int slot(long sequence) {

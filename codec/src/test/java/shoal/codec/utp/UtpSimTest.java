@@ -143,7 +143,7 @@ class UtpSimTest {
     }
 
     @ParameterizedTest
-    @SeedSource(value = 100, quick = 6)
+    @SeedSource(value = 100, quick = 6, failed = -5403932292208096485L)
     void bytesArriveWholeBothWaysThroughLossAndReordering(long seed) {
         Link link = Link.open(Simulation.of(seed).delayMillis(5, 60));
         link.simulation.loss(0.08);
@@ -190,6 +190,17 @@ class UtpSimTest {
         double seconds = link.transfer(3_000_000);
         assertTrue(
                 link.a.sentBytes < 1.02 * 3_000_000 && seconds < 8, link.a.sentBytes + " bytes in " + seconds + " s");
+    }
+
+    @ParameterizedTest
+    @SeedSource(value = 20, quick = 1)
+    void packetsThatAreOnlyOvertakenAreSoonNoLongerRepeated(long seed) {
+        Link link = Link.open(Simulation.of(seed).delayMillis(5, 60));
+        link.transfer(1_000_000);
+        long before = link.a.sentBytes;
+        link.transfer(1_000_000);
+        long sent = link.a.sentBytes - before;
+        assertTrue(sent < 1.02 * 1_000_000, sent + " bytes were sent");
     }
 
     @Test
