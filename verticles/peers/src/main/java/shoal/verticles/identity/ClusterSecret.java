@@ -35,7 +35,6 @@ import org.bouncycastle.crypto.signers.HMacDSAKCalculator;
 import org.bouncycastle.jce.ECNamedCurveTable;
 import org.bouncycastle.jce.spec.ECNamedCurveParameterSpec;
 import org.bouncycastle.jce.spec.ECNamedCurveSpec;
-import org.bouncycastle.openssl.jcajce.JcaPKCS8Generator;
 import org.bouncycastle.operator.ContentSigner;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
@@ -162,7 +161,7 @@ public final class ClusterSecret {
             for (ClusterSecret issuer : readings()) {
                 chain.append(Identity.Pem.write(builder.build(new DeterministicSigner(issuer.busKey(curve), curve))));
             }
-            return new BusCredentials(Identity.Pem.write(new JcaPKCS8Generator(privateKey, null)), chain.toString());
+            return new BusCredentials(Identity.Pem.write(privateKey), chain.toString());
         } catch (GeneralSecurityException | IOException failure) {
             throw new IllegalStateException("this JDK makes no P-256 key", failure);
         }

@@ -41,6 +41,7 @@ import org.bouncycastle.openssl.jcajce.JcaPEMWriter;
 import org.bouncycastle.openssl.jcajce.JcaPKCS8Generator;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+import org.bouncycastle.util.io.pem.PemObject;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Signer;
@@ -274,7 +275,7 @@ public final class Identity implements Signer {
 
     /** The private key as PKCS #8 PEM. */
     public String keyPem() {
-        return Pem.key(privateKey);
+        return Pem.write(privateKey);
     }
 
     /** Signs a record of this node (SHA-256, ECDSA). */
@@ -303,19 +304,17 @@ public final class Identity implements Signer {
     static final class Pem {
         private Pem() {}
 
-        static String key(PrivateKey key) {
-            try {
-                return write(new JcaPKCS8Generator(key, null));
-            } catch (org.bouncycastle.util.io.pem.PemGenerationException failure) {
-                throw new IllegalStateException(failure);
-            }
-        }
-
+        /** A certificate is written as its bytes, since the JDK reads some that Bouncy Castle would refuse to parse again. */
         static String write(Object part) {
             var text = new StringWriter();
             try (var writer = new JcaPEMWriter(text)) {
-                writer.writeObject(part);
-            } catch (IOException impossible) {
+                writer.writeObject(
+                        switch (part) {
+                            case X509Certificate each -> new PemObject("CERTIFICATE", each.getEncoded());
+                            case PrivateKey key -> new JcaPKCS8Generator(key, null);
+                            default -> part;
+                        });
+            } catch (IOException | GeneralSecurityException impossible) {
                 throw new IllegalStateException(impossible);
             }
             return text.toString();

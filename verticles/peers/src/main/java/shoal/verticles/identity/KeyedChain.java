@@ -170,7 +170,7 @@ public record KeyedChain(PrivateKey key, List<X509Certificate> chain) {
 
     /** The key and the certificates. */
     String pem() {
-        return Identity.Pem.key(key) + pem(chain);
+        return Identity.Pem.write(key) + pem(chain);
     }
 
     static String pem(List<X509Certificate> certificates) {

@@ -9,6 +9,7 @@ import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -21,6 +22,8 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
+import org.bouncycastle.asn1.BERTags;
+import org.bouncycastle.util.io.pem.PemObject;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -164,7 +167,7 @@ final class ServerKeysTest {
     void aChainIsReadHoweverItWasSavedButNeverInPart() {
         KeyedChain signer =
                 Authority.make(new SwarmNames("shoal-12ab34"), 1, Instant.now()).signer();
-        String key = Identity.Pem.key(signer.key());
+        String key = Identity.Pem.write(signer.key());
         String chain = KeyedChain.pem(signer.chain());
         for (String saved : List.of(
                 chain.replace("\n", "\r\n"),
@@ -180,5 +183,16 @@ final class ServerKeysTest {
                 assertThrows(MalformedException.class, () -> KeyedChain.parse(part, key), part);
             }
         }
+    }
+
+    @Test
+    void aCertificateThatOnlyTheJdkParsesIsWrittenAsItWasRead() throws Exception {
+        KeyedChain signer =
+                Authority.make(new SwarmNames("shoal-12ab34"), 1, Instant.now()).signer();
+        byte[] der = signer.certificate().getEncoded();
+        int basicConstraints = new String(der, StandardCharsets.ISO_8859_1).indexOf("\6\3\125\35\23");
+        der[basicConstraints - 2] = BERTags.CONSTRUCTED | BERTags.SET; // An extension should be a sequence.
+        String pem = Identity.Pem.write(new PemObject("CERTIFICATE", der));
+        assertEquals(pem, KeyedChain.pem(KeyedChain.certificatesIn(pem)));
     }
 }
