@@ -111,8 +111,8 @@
     <maven-surefire-plugin.version>3.7.0</maven-surefire-plugin.version>
     <spotless.version>3.12.0</spotless.version>
 
-    <!-- What the JVM needs beyond its defaults; Main asks for the same flags when it starts itself again. -->
-    <shoal.jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading -XX:+UseSerialGC</shoal.jvm.flags>
+    <!-- What the JVM needs beyond its defaults; Main sets the same, or asks for them when it starts itself again. -->
+    <shoal.jvm.flags>--add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -XX:+EnableDynamicAgentLoading -XX:+UseSerialGC -Dvertx.disableDnsResolver=true</shoal.jvm.flags>
 
     <!-- Test JVMs side by side; one where tests listen, wait for each other or start processes. -->
     <shoal.test.forks>1</shoal.test.forks>

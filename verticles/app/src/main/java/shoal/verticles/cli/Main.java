@@ -42,6 +42,9 @@ public final class Main {
         System.getProperties().putIfAbsent("java.util.logging.SimpleFormatter.format", "%5$s%6$s%n");
         // Vert.x would make a cache folder for files of the class path, which a killed process leaves behind.
         System.setProperty("vertx.disableFileCPResolving", "true");
+        // Vert.x's own resolver knows no names of mDNS or a VPN, and since 5.2.4 its close can hang on a dial that
+        // begins meanwhile.
+        System.setProperty("vertx.disableDnsResolver", "true");
         if (Windows.IS_HERE) {
             WindowsPower.declineThrottling();
         }

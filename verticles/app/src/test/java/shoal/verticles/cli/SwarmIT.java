@@ -139,8 +139,22 @@ final class SwarmIT {
         String at = coordinator.awaitReady().toString();
         coordinator.awaitEvent("swarm_ready");
 
+        // Only Java's resolver knows this name, as only the system's knows those of mDNS or of a VPN.
+        Path hosts = Files.writeString(directory.resolve("hosts"), "127.0.0.1 localhost desk.invalid\n");
+        String byName = at.replace("127.0.0.1", "desk.invalid");
         var there = testbed.on("there")
-                .attempt("generate", "--at", at, "--prompt", "Once", "--tokens", "8", "--temperature", "0", "--json");
+                .variable("JAVA_TOOL_OPTIONS", "-Djdk.net.hosts.file=" + hosts)
+                .attempt(
+                        "generate",
+                        "--at",
+                        byName,
+                        "--prompt",
+                        "Once",
+                        "--tokens",
+                        "8",
+                        "--temperature",
+                        "0",
+                        "--json");
         var here = testbed.on("here")
                 .attempt(
                         "generate",
@@ -156,7 +170,7 @@ final class SwarmIT {
         assertEquals(0, there.awaitExit(), there::said);
         assertEquals(here.json(), there.json());
         assertEquals(-1, Files.mismatch(seeds.resolve("shard-0.gguf"), damaged), "the damaged shard was fetched anew");
-        var tooLong = testbed.on("there").attempt("generate", "--at", at, "--prompt", "Once", "--tokens", "5000");
+        var tooLong = testbed.on("long").attempt("generate", "--at", at, "--prompt", "Once", "--tokens", "5000");
         assertOneLine(tooLong, "context length is 512");
 
         Path poorShards = Files.createDirectories(directory.resolve("poor/models_cache/shards"));
