@@ -56,7 +56,10 @@ public final class WarmReceiver {
             for (String hash : Arrays.asList(arguments).subList(2, arguments.length)) {
                 first.set(0);
                 long start = System.nanoTime();
-                await(bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(Hash256.parse(hash), hash, List.of())));
+                await(bus.ask(
+                        BusAddresses.FETCH,
+                        new TransferMessage.FetchFile(
+                                Hash256.parse(hash), hash, List.of(), new TransferMessage.Part.Whole(), 0, null)));
                 long end = System.nanoTime();
                 System.out.printf(Locale.ROOT, "%.3f %.3f%n", (first.get() - start) / 1e6, (end - start) / 1e6);
             }

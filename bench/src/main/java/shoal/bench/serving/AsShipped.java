@@ -35,7 +35,7 @@ final class AsShipped {
         report.setting("threads as shipped", settings.threads());
         progress.accept("shipped: warming up the engine and a swarm of one node …");
         try (var alone = ShoalSide.start(settings.model(), settings.kernels(), settings.threads(), settings.tokens());
-                var oneNode = new ServingRoles(settings, ServingRoles.Shape.of(1));
+                var oneNode = new ServingRoles(settings, ServingRoles.Shape.of(1), null, List.of());
                 var one = new Client(oneNode.api())) {
             Rate engine = () -> alone.ask("decode " + settings.tokens());
             warmUp(one);
@@ -46,7 +46,7 @@ final class AsShipped {
             // The engine has its turn before the swarm starts, whose compilers would slow it down.
             double engineRate = Throughput.median(engineRates.subList(WARM_UP_ROUNDS, engineRates.size()));
             progress.accept("shipped: starting two nodes …");
-            try (var twoNodes = new ServingRoles(settings, ServingRoles.Shape.of(2));
+            try (var twoNodes = new ServingRoles(settings, ServingRoles.Shape.of(2), null, List.of());
                     var two = new Client(twoNodes.api())) {
                 compare("first answer after ready", () -> rate(two, 1), "the engine", () -> engineRate, 1, FIRST_AIM);
                 warmUp(two);

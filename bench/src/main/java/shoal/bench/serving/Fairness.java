@@ -39,7 +39,7 @@ final class Fairness {
     void measure(int promptTokens, int nodes) throws IOException, InterruptedException {
         report.setting("threads as shipped", settings.threads()).setting("nodes", nodes);
         progress.accept("fairness: starting the swarm …");
-        try (var swarm = new ServingRoles(settings, ServingRoles.Shape.of(nodes));
+        try (var swarm = new ServingRoles(settings, ServingRoles.Shape.of(nodes), null, List.of());
                 var client = new Client(swarm.api())) {
             int lineTokens = client.ask(LINE + LINE, 1).promptTokens()
                     - client.ask(LINE, 1).promptTokens();

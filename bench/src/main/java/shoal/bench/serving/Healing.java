@@ -30,7 +30,8 @@ public final class Healing {
         var settings = new ServingCommand.Settings(model, TOKENS, 0, 1, kills, 1, COPIES - 1, 1, 1, "auto", null);
         double answering = 0;
         double whole = 0;
-        try (var swarm = new ServingRoles(settings, new ServingRoles.Shape(SHARDS, COPIES, true, true, false));
+        try (var swarm = new ServingRoles(
+                        settings, new ServingRoles.Shape(SHARDS, COPIES, true, true, false), null, List.of());
                 var client = new Client(swarm.api())) {
             for (int kill = 0; kill < kills; kill++) {
                 swarm.addNodes(kill == 0 ? List.of() : List.of(0));

@@ -2,6 +2,7 @@ package shoal.bench.serving;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
 
@@ -31,7 +32,7 @@ final class Hops {
 
     void measure() throws IOException, InterruptedException {
         progress.accept("hop: starting two nodes …");
-        try (var swarm = new ServingRoles(settings, ServingRoles.Shape.of(STAGES));
+        try (var swarm = new ServingRoles(settings, ServingRoles.Shape.of(STAGES), null, List.of());
                 var client = new Client(swarm.api())) {
             progress.accept("hop: warming up …");
             long until = System.nanoTime() + WARM_UP_NANOS;

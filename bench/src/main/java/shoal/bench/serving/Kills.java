@@ -45,7 +45,7 @@ final class Kills {
         progress.accept("killing: starting " + shape.count() + " nodes; " + kind + " …");
         var random = new Random(settings.seed());
         var gaps = new ArrayList<Double>();
-        try (var swarm = new ServingRoles(settings, shape);
+        try (var swarm = new ServingRoles(settings, shape, null, List.of());
                 var client = new Client(swarm.api())) {
             List<String> prompts = IntStream.range(0, settings.streams())
                     .mapToObj(i -> "Story number " + i + ". Once upon a time")

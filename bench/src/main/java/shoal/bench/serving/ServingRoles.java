@@ -60,12 +60,6 @@ final class ServingRoles implements AutoCloseable {
      * Starts all and waits until a token has passed every stage.
      *
      * @param settings say which model, unsplit; it is cut for the nodes that compute
-     */
-    ServingRoles(ServingCommand.Settings settings, Shape shape) throws IOException {
-        this(settings, shape, null, List.of());
-    }
-
-    /**
      * @param homes puts the node of the last stage far from all others; null for none
      * @param keys for the coordinator's profile
      */

@@ -53,7 +53,7 @@ final class Throughput {
                         settings.kernels(),
                         settings.threads(),
                         Math.max(MOST_TOKENS_A_WORD * settings.prompt(), settings.tokens()) + 64);
-                var swarm = new ServingRoles(settings, ServingRoles.Shape.of(STAGES));
+                var swarm = new ServingRoles(settings, ServingRoles.Shape.of(STAGES), null, List.of());
                 var client = new Client(swarm.api())) {
             report.setting("kernels", alone.kernels());
             warmUp(alone, swarm, client);

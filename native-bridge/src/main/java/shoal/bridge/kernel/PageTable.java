@@ -23,11 +23,7 @@ final class PageTable<B> {
     private volatile long @Nullable [] addresses;
 
     /** @param pageBytes 0 makes a table that stays empty */
-    PageTable(BlockPool<B> pool, long pageBytes) {
-        this(pool, pageBytes, 0);
-    }
-
-    private PageTable(BlockPool<B> pool, long pageBytes, int firstPart) {
+    PageTable(BlockPool<B> pool, long pageBytes, int firstPart) {
         this.pool = pool;
         this.pageBytes = pageBytes;
         this.firstPart = firstPart;

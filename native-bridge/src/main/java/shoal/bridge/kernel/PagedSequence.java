@@ -56,8 +56,8 @@ public abstract class PagedSequence<B> implements SequenceMemory {
         this.lock = lock;
         windowSize = shape.parts().stream().mapToInt(CachePart::window).max().orElse(0);
         stateBytes = shape.blockBytes(CachePart.Pool.STATES);
-        pages = new PageTable<>(pools.apply(CachePart.Pool.PAGES), shape.pageBytes());
-        window = new PageTable<>(pools.apply(CachePart.Pool.WINDOW), shape.blockBytes(CachePart.Pool.WINDOW));
+        pages = new PageTable<>(pools.apply(CachePart.Pool.PAGES), shape.pageBytes(), 0);
+        window = new PageTable<>(pools.apply(CachePart.Pool.WINDOW), shape.blockBytes(CachePart.Pool.WINDOW), 0);
         states = pools.apply(CachePart.Pool.STATES);
     }
 

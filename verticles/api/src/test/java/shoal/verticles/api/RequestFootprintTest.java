@@ -53,7 +53,7 @@ final class RequestFootprintTest {
 
     @BeforeAll
     static void start() throws IOException {
-        server = new ScriptedCoordinator(null, null, new HttpResourceBudget(CAPACITY));
+        server = new ScriptedCoordinator(null, null, new HttpResourceBudget(CAPACITY, _ -> true));
         var bytes = new ByteArrayOutputStream();
         try (var zip = new ZipOutputStream(bytes)) {
             zip.putNextEntry(new ZipEntry("word/document.xml"));

@@ -276,7 +276,10 @@ class HoldersTest {
         Hash256 root = fileOf("rendezvous").piecesRoot();
         swarm.running("runner")
                 .bus()
-                .ask(BusAddresses.FETCH, new TransferMessage.FetchFile(root, "stories.gguf", List.of()))
+                .ask(
+                        BusAddresses.FETCH,
+                        new TransferMessage.FetchFile(
+                                root, "stories.gguf", List.of(), new TransferMessage.Part.Whole(), 0, null))
                 .await();
         swarm.running("liar")
                 .bus()

@@ -40,7 +40,7 @@ final class ConversionCache {
 
     ConversionCache(HubSettings settings, ResolveListener listener) {
         root = settings.conversionCache();
-        own = new DownloadOwnership(settings);
+        own = new DownloadOwnership(settings, null);
         this.listener = listener;
     }
 

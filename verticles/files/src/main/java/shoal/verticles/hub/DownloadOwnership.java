@@ -32,16 +32,12 @@ public final class DownloadOwnership {
     private final HubSettings settings;
     private final @Nullable Path downloads;
 
-    DownloadOwnership(HubSettings settings) {
-        this(settings, null);
-    }
-
     /** @param downloads a store's folder for what it pulls from other servers than the hub */
     public DownloadOwnership(Map<String, String> variables, Path downloads) {
         this(new HubSettings(variables), downloads);
     }
 
-    private DownloadOwnership(HubSettings settings, @Nullable Path downloads) {
+    DownloadOwnership(HubSettings settings, @Nullable Path downloads) {
         this.settings = settings;
         this.downloads = downloads;
     }

@@ -28,10 +28,6 @@ public final class EarlyHeaderCheck {
     private final Consumer<Gguf> check;
     private long nextLook;
 
-    public EarlyHeaderCheck(String name, Path partial, Consumer<String> warnings) {
-        this(name, partial, warnings, EarlyHeaderCheck::requireRunnable);
-    }
-
     /** @param check gets the header. Any failure but a {@link MalformedException} ends the download */
     public EarlyHeaderCheck(String name, Path partial, Consumer<String> warnings, Consumer<Gguf> check) {
         this.check = check;

@@ -155,7 +155,7 @@ final class HubSnapshot implements ModelFileSource {
             hub.download(commit, file, cache.partial(file));
             cache.publish(commit, file);
             Path written = root().resolve(file.path()).toRealPath();
-            new DownloadOwnership(copies.settings()).mark(written);
+            new DownloadOwnership(copies.settings(), null).mark(written);
             listener.writes(written);
         }
     }

@@ -58,19 +58,11 @@ public final class ModelResolver {
         record Converted(ModelSubfolder folder, @Nullable FileType type) implements Choice {}
     }
 
-    public ModelResolver(Map<String, String> variables, ResolveListener listener) {
-        this(variables, listener, Thread::sleep);
-    }
-
     public ModelResolver(Environment environment, ResolveListener listener) {
         this(new HubSettings(environment.variables()), listener, Thread::sleep, environment.workingDirectory());
     }
 
-    ModelResolver(Map<String, String> variables, ResolveListener listener, RetryPolicy.Sleeper sleeper) {
-        this(new HubSettings(variables), listener, sleeper, Path.of(""));
-    }
-
-    private ModelResolver(
+    ModelResolver(
             HubSettings settings,
             ResolveListener listener,
             RetryPolicy.Sleeper sleeper,

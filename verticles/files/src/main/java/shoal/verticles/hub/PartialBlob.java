@@ -30,7 +30,7 @@ final class PartialBlob implements ResumableDownload.Target {
         this.file = file;
         this.partial = partial;
         this.listener = listener;
-        this.header = new EarlyHeaderCheck(file.path(), partial, listener::note);
+        this.header = new EarlyHeaderCheck(file.path(), partial, listener::note, EarlyHeaderCheck::requireRunnable);
     }
 
     @Override

@@ -33,7 +33,7 @@ public final class RemoteGgufReader implements AutoCloseable {
         }
         var headers = new ArrayList<Gguf>();
         for (ModelFiles.Origin origin : origins) {
-            if (!new DownloadOwnership(settings).isOnHub(origin.address())) {
+            if (!new DownloadOwnership(settings, null).isOnHub(origin.address())) {
                 throw new IOException(WebAddress.shown(origin.address())
                         + " is not on this machine's hub. Give all members the same HF_ENDPOINT.");
             }

@@ -30,8 +30,11 @@ class EarlyHeaderCheckTest {
         text(start, architecture);
         text(start, "output.weight").putInt(1).putLong(1 << 30).putInt(type).putLong(0);
         var warnings = new ArrayList<String>();
-        var watch =
-                new EarlyHeaderCheck("m.gguf", Files.write(directory.resolve("part"), start.array()), warnings::add);
+        var watch = new EarlyHeaderCheck(
+                "m.gguf",
+                Files.write(directory.resolve("part"), start.array()),
+                warnings::add,
+                EarlyHeaderCheck::requireRunnable);
         watch.arrived(start.capacity());
         watch.arrived(start.capacity());
         assertEquals(

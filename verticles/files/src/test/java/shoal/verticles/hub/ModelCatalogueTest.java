@@ -45,8 +45,8 @@ class ModelCatalogueTest {
         "qwne, qwen"
     })
     void anUnknownNameGetsTheNearest(String typed, String nearest, @TempDir Path home) {
-        var resolver =
-                new ModelResolver(Map.of("HOME", home.toString(), "HF_HUB_OFFLINE", "1"), ResolveListener.SILENT);
+        var resolver = ModelResolver.forClients(
+                Map.of("HOME", home.toString(), "HF_HUB_OFFLINE", "1"), ResolveListener.SILENT);
         String said = String.valueOf(
                 assertThrows(IOException.class, () -> resolver.resolve(typed)).getMessage());
         assertTrue(said.contains("Did you mean " + nearest), said);

@@ -137,7 +137,7 @@ class ModelPreviewTest {
     }
 
     private ModelResolver resolver() {
-        return new ModelResolver(
+        return ModelResolver.forClients(
                 Map.of("HF_ENDPOINT", hub.endpoint(), "HOME", directory.toString(), "HF_HOME", directory.toString()),
                 ResolveListener.SILENT);
     }

@@ -432,7 +432,7 @@ class ModelResolverTest {
         Path list = Files.writeString(
                 directory.resolve("files.json"),
                 JsonMapper.shared().writeValueAsString(List.of(Map.of("paths", List.of(kept.toString())))));
-        new DownloadOwnership(new HubSettings(environment)).addUser(list);
+        new DownloadOwnership(new HubSettings(environment), null).addUser(list);
 
         Files.move(directory.resolve("home/hub"), directory.resolve("cleared"));
         Path interrupted = Files.createDirectory(kept.getParent().resolveSibling("original-2.0"));
@@ -457,7 +457,7 @@ class ModelResolverTest {
         Path left = link.resolveSibling(trace).normalize();
         Files.createDirectories(left.getParent());
         Files.createSymbolicLink(left, trace.endsWith(".gguf") ? blob : Files.createFile(blob.resolveSibling("other")));
-        new DownloadOwnership(new HubSettings(environment)).delete(List.of(blob), null, Set.of());
+        new DownloadOwnership(new HubSettings(environment), null).delete(List.of(blob), null, Set.of());
         assertEquals(List.of(stays, stays), List.of(Files.exists(blob), Files.exists(link)));
     }
 
@@ -546,7 +546,7 @@ class ModelResolverTest {
                 assertTrue(now.done() <= now.total());
             }
         };
-        return new ModelResolver(environment, listener, pauses::add).resolve(name);
+        return new ModelResolver(new HubSettings(environment), listener, pauses::add, Path.of("")).resolve(name);
     }
 
     private void assertRefused(String name, String... parts) {

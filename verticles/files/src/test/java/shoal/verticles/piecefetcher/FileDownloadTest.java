@@ -101,7 +101,8 @@ class FileDownloadTest {
         Vertx vertx = Vertx.vertx(new VertxOptions().setWorkerPoolSize(1));
         try (ModelFileStore store = ModelFileStore.open(directory, BlockHasher.plain())) {
             StoredFile partial = store.begin(file);
-            var wish = new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of());
+            var wish = new TransferMessage.FetchFile(
+                    file.piecesRoot(), file.name(), List.of(), new TransferMessage.Part.Whole(), 0, null);
             Context context = vertx.getOrCreateContext();
             var ended = new CountDownLatch(1);
             Promise<Integer> settled = Promise.promise();

@@ -106,7 +106,9 @@ final class Peer implements AutoCloseable {
     }
 
     Future<TransferMessage.FileFetched> fetch(Hash256 hash, String name, Contact... hints) {
-        return bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(hash, name, List.of(hints)));
+        return bus.ask(
+                BusAddresses.FETCH,
+                new TransferMessage.FetchFile(hash, name, List.of(hints), new TransferMessage.Part.Whole(), 0, null));
     }
 
     /** From now on the DHT, as this peer sees it, names one more provider for whatever is asked. */

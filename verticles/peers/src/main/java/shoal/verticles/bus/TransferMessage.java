@@ -73,11 +73,6 @@ public interface TransferMessage {
             this(hash, name, hints, part, size, folder, List.of(), part.usualUrgency(), true);
         }
 
-        /** All of it. */
-        public FetchFile(Hash256 hash, String name, List<Contact> hints) {
-            this(hash, name, hints, new Part.Whole(), 0, null);
-        }
-
         public static FetchFile of(Frame.FileEntry file, Part part) {
             return new FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
         }

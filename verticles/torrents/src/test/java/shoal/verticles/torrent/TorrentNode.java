@@ -87,7 +87,10 @@ public final class TorrentNode implements AutoCloseable {
     }
 
     public Future<TransferMessage.FileFetched> begin(Metainfo file) {
-        return bus.ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), file.name(), List.of()));
+        return bus.ask(
+                BusAddresses.FETCH,
+                new TransferMessage.FetchFile(
+                        file.piecesRoot(), file.name(), List.of(), new TransferMessage.Part.Whole(), 0, null));
     }
 
     /** Fetches the first file of a link. */

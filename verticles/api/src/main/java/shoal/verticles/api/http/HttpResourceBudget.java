@@ -31,14 +31,14 @@ public final class HttpResourceBudget {
     private int open;
 
     public HttpResourceBudget() {
-        this(Math.max(2L * JsonBodyParser.MAX_WITH_IMAGES, Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE));
+        this(
+                Math.max(
+                        2L * JsonBodyParser.MAX_WITH_IMAGES,
+                        Runtime.getRuntime().maxMemory() / HEAP_PER_BODY_BYTE),
+                FileDescriptorLimit::allow);
     }
 
-    public HttpResourceBudget(long capacityBytes) {
-        this(capacityBytes, FileDescriptorLimit::allow);
-    }
-
-    HttpResourceBudget(long capacityBytes, IntPredicate allowsConnections) {
+    public HttpResourceBudget(long capacityBytes, IntPredicate allowsConnections) {
         this.capacityBytes = capacityBytes;
         this.allowsConnections = allowsConnections;
     }

@@ -37,7 +37,7 @@ final class BackgroundGenerationTest {
     @CsvSource({"true, the body is no JSON object", "false, the queue is full"})
     @SuppressWarnings("NullAway") // no attempt gets as far as the routes
     void onlyATakeoverWaitsForRoom(boolean isTakeover, String end) {
-        var budget = new HttpResourceBudget(100_000);
+        var budget = new HttpResourceBudget(100_000, _ -> true);
         RequestFootprint other = budget.open("ann");
         other.add(70_000, "its body");
         var shared = new BackgroundGeneration.Shared(

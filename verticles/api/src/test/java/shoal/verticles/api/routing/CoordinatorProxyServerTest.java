@@ -167,7 +167,7 @@ class CoordinatorProxyServerTest {
                         own,
                         new InFlightRequests(),
                         metrics,
-                        new HttpResourceBudget(100_000))
+                        new HttpResourceBudget(100_000, _ -> true))
                 .start();
         Future<JobMessage> first = embed(server, "ann", 60_000);
         Promise<JobMessage.EmbedOutcome> computing = assertDoesNotThrow(() -> held.poll(60, TimeUnit.SECONDS));

@@ -117,7 +117,10 @@ public final class ModelArrival implements ArrivingBytes, AutoCloseable {
             begun.complete(true);
         });
         peer.bus
-                .ask(BusAddresses.FETCH, new TransferMessage.FetchFile(file.piecesRoot(), name(), List.of()))
+                .ask(
+                        BusAddresses.FETCH,
+                        new TransferMessage.FetchFile(
+                                file.piecesRoot(), name(), List.of(), new TransferMessage.Part.Whole(), 0, null))
                 .onComplete(result -> ended(result.succeeded() ? null : ErrorLine.of(result.cause())));
         begun.join(); // Until then a copy on this machine may take the sparse file's place.
         StoredFile now = stored();

@@ -91,7 +91,7 @@ public final class Models {
     /** @param machine whose swarm's names count; null for the user's own */
     public static ModelPreview preview(String name, Environment environment, @Nullable MachineStore machine)
             throws IOException {
-        try (var display = new Display(environment)) {
+        try (var display = new Display(environment, Duration.ZERO)) {
             var resolver = new ModelResolver(environment, display);
             if (ofSwarm(name, environment, machine) instanceof ListedModel listed) {
                 if (listed.preview().orElse(null) instanceof ModelPreview preview) {
@@ -151,7 +151,7 @@ public final class Models {
                 && listed.entry().isCopy()) {
             return listed.entry().preset();
         }
-        try (var display = new Display(environment)) {
+        try (var display = new Display(environment, Duration.ZERO)) {
             return new ModelResolver(environment, display).preset(name);
         }
     }
@@ -167,7 +167,7 @@ public final class Models {
         if (!Links.isMeant(name)) {
             return new FoundModel(resolve(name, environment));
         }
-        try (var display = new Display(environment)) {
+        try (var display = new Display(environment, Duration.ZERO)) {
             return new MagnetModel(Links.read(name, environment::path), environment, access, display.bar)
                     .find(store, true);
         }
@@ -186,7 +186,7 @@ public final class Models {
     /** Fetches the one file of a link, which need not be a model, unless this machine has it. */
     public static Path fetchFile(Environment environment, String link, LinkOptions options, Path store)
             throws IOException {
-        try (var display = new Display(environment)) {
+        try (var display = new Display(environment, Duration.ZERO)) {
             return new MagnetModel(Links.read(link, environment::path), environment, options.access(), display.bar)
                     .find(store, false)
                     .path();
@@ -217,7 +217,7 @@ public final class Models {
 
     /** As {@link ModelResolver#projectors}. */
     public static List<Path> projectors(Environment environment, String name, Path model) throws IOException {
-        try (var display = new Display(environment)) {
+        try (var display = new Display(environment, Duration.ZERO)) {
             var resolver = new ModelResolver(environment, display);
             return Links.isMeant(name)
                             || resolver.isElsewhere(name)
@@ -231,7 +231,7 @@ public final class Models {
     /** As {@link ModelResolver#checkpoint}. */
     public static ModelResolver.Checkpoint checkpoint(
             Environment environment, String name, @Nullable FileType type, Path output) throws IOException {
-        try (var display = new Display(environment)) {
+        try (var display = new Display(environment, Duration.ZERO)) {
             return new ModelResolver(environment, display).checkpoint(name, type, output);
         }
     }
@@ -242,10 +242,6 @@ public final class Models {
         private volatile String awaited = "";
 
         private final Environment environment;
-
-        Display(Environment environment) {
-            this(environment, Duration.ZERO);
-        }
 
         Display(Environment environment, Duration patience) {
             this.environment = environment;

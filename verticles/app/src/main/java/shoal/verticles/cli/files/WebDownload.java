@@ -236,7 +236,8 @@ final class WebDownload {
                 part.begin(address, size, validator, name);
             }
             if (header == null) {
-                header = new EarlyHeaderCheck(name, part.path(), WebDownload.this::note);
+                header = new EarlyHeaderCheck(
+                        name, part.path(), WebDownload.this::note, EarlyHeaderCheck::requireRunnable);
             }
             PartialHttpDownload.Left left = part.left();
             long whole = size < 0 && left != null ? left.size() : size;

@@ -163,7 +163,7 @@ final class ModelsTest {
                         "params",
                         "{\"temperature\":0.5,\"stop\":[\"User:\",\"\"],\"num_gpu\":3,\"mirostat\":1}"));
         var notes = new ArrayList<String>();
-        var resolver = new ModelResolver(variables, new ResolveListener() {
+        var resolver = ModelResolver.forClients(variables, new ResolveListener() {
             @Override
             public void note(String line) {
                 notes.add(line);
