@@ -274,14 +274,9 @@ final class OpenPortsIT {
         Run home = as("ann").on("home").launch(command);
         try {
             home.awaitLine("ready on ");
-            Map<String, Integer> least = new TreeMap<>();
-            var unbounded = new ArrayList<String>();
+            Map<String, Integer> shown = new TreeMap<>();
             for (String[] row : table()) {
-                String kind = String.join(", ", row[1], row[2], row[3]);
-                least.merge(kind, Integer.parseInt(row[4].replace(" or more", "")), Integer::sum);
-                if (row[4].endsWith(" or more")) {
-                    unbounded.add(kind);
-                }
+                shown.merge(String.join(", ", row[1], row[2], row[3]), Integer.parseInt(row[4]), Integer::sum);
             }
             // mDNS starts beside the roles.
             long until = System.nanoTime() + BOUND.toNanos();
@@ -291,11 +286,8 @@ final class OpenPortsIT {
                 for (ListeningSockets.Socket socket : ListeningSockets.of(home.process.pid())) {
                     open.merge(kind(socket), 1, Integer::sum);
                 }
-                for (String kind : unbounded) {
-                    open.put(kind, Math.min(open.getOrDefault(kind, 0), least.get(kind)));
-                }
-            } while (!open.equals(least) && System.nanoTime() < until && !home.process.waitFor(Duration.ofMillis(200)));
-            assertEquals(least, open);
+            } while (!open.equals(shown) && System.nanoTime() < until && !home.process.waitFor(Duration.ofMillis(200)));
+            assertEquals(shown, open);
         } finally {
             home.kill();
         }
