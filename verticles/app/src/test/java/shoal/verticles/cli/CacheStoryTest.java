@@ -23,6 +23,8 @@ final class CacheStoryTest {
     @Test
     void aCacheGoesFromEveryMachineWithItsOwner(@TempDir Path directory) throws Exception {
         try (Testbed testbed = Checkout.story(directory)) {
+            // A machine that stands back for other programs has no layers, and so keeps no further cache.
+            testbed.withOptions("--set=compute.givesWay=false");
             Computer desk = testbed.on("desk")
                     .up(
                             SHORT_PROMPTS,
@@ -149,7 +151,9 @@ final class CacheStoryTest {
 
     private static void awaitOwners(int count, Computer... machines) throws Exception {
         for (Computer machine : machines) {
-            Testbed.await(() -> owners(machine) == count, machine::said);
+            Testbed.await(
+                    () -> owners(machine) == count,
+                    () -> String.join("\n", machine.said(), machine.command("prefix", "ls"), machine.command("ps")));
         }
     }
 }
