@@ -8,6 +8,9 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,8 +60,20 @@ final class Homes implements AutoCloseable {
 
     QuicEndpoint relay(@Nullable ClusterSecret secret, RelayPolicy policy) {
         QuicEndpoint relay = open(Identity.create(), "127.0.0.1", Role.RENDEZVOUS, secret, null);
+        if (!isFreeForTcp(relay.bound())) {
+            return relay(secret, policy);
+        }
         await(relay.serveRelay(policy));
         return relay;
+    }
+
+    /** A relay also listens on TCP, where any connection of this machine may hold the number of a free UDP port. */
+    private static boolean isFreeForTcp(Endpoint address) {
+        try (var _ = new ServerSocket(address.port(), 1, InetAddress.ofLiteral(address.host()))) {
+            return true;
+        } catch (IOException taken) {
+            return false;
+        }
     }
 
     QuicEndpoint node() {
