@@ -34,7 +34,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.dht.TrespasserManager;
-import shoal.codec.internal.Internal;
 
 /**
  * The walls of the house: which package may use which, and who alone may use a library. A new package, or a new arrow between
@@ -319,15 +318,8 @@ class HouseTest {
         return Path.of(System.getProperty("shoal.repository", ".")).toAbsolutePath();
     }
 
-    /**
-     * The package {@code codec.internal.X} is the unreleased part of {@code codec.X}, and likewise in the bridge. Placement's released classes
-     * lie in {@code codec.pipeline}.
-     */
     private static String room(String packageName) {
-        return packageName
-                .replaceFirst("^shoal\\.", "")
-                .replace("codec.internal.placement", "codec.pipeline")
-                .replaceFirst("^(codec|bridge)\\.internal\\.", "$1.");
+        return packageName.replaceFirst("^shoal\\.", "");
     }
 
     private static String targetOf(Dependency dependency) {
@@ -351,7 +343,6 @@ class HouseTest {
     private static Stream<Dependency> arrows(JavaClasses classes) {
         return uses(classes)
                 .filter(use -> targetOf(use).startsWith("shoal."))
-                .filter(use -> !use.getTargetClass().isEquivalentTo(Internal.class))
                 .filter(use -> !origin(use).equals(target(use)));
     }
 

@@ -12,7 +12,7 @@ import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;

@@ -3,13 +3,12 @@ package shoal.codec.audit;
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.Varint;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.base.Arithmetic;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 
@@ -41,12 +40,7 @@ public record StageSetup(
         requireRange("context length", contextLength, 1, Integer.MAX_VALUE);
     }
 
-    /**
-     * Without the RoPE, which follows from the context length.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Without the RoPE, which follows from the context length. */
     public Arithmetic arithmetic() {
         return Arithmetic.parse(order, cache);
     }

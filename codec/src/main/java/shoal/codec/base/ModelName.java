@@ -10,7 +10,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.internal.Internal;
 
 /**
  * A model's name as somebody has typed it. Commands, routes and the list of models all ask here which model it means:
@@ -59,21 +58,13 @@ public record ModelName(String typed) {
     /**
      * The name that tells this address from others with another query: {@link #shown}, a tilde, and a hash that gives no secret away. A model
      * that was pulled from a web address has it among its names.
-     *
-     * @hidden
      */
-    @Internal
     public String qualified() {
         return shown() + "~"
                 + Hash256.sha256(query().getBytes(StandardCharsets.UTF_8)).toShortHex();
     }
 
-    /**
-     * Whether it is an address whose query may choose the file.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether it is an address whose query may choose the file. */
     public boolean hasQuery() {
         return !query().isEmpty();
     }

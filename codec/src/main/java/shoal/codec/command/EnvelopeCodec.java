@@ -16,7 +16,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
-import shoal.codec.internal.Internal;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -62,12 +61,7 @@ public final class EnvelopeCodec {
         return write(envelope, false);
     }
 
-    /**
-     * The same. The commands' records can gain no component, so a wish for an int8 KV cache travels beside them.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same. The commands' records can gain no component, so a wish for an int8 KV cache travels beside them. */
     public static String write(Envelope envelope, boolean int8Cache) {
         ObjectNode json = JSON.createObjectNode();
         switch (envelope) {
@@ -529,12 +523,7 @@ public final class EnvelopeCodec {
         }
     }
 
-    /**
-     * Whether a request that {@link #readRequest} has accepted was written with that wish.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether a request that {@link #readRequest} has accepted was written with that wish. */
     public static boolean asksForInt8Cache(String text) {
         return new Fields("", parse(text)).objectOrEmpty("params").flagOr(INT8_CACHE, false);
     }

@@ -21,7 +21,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
@@ -294,9 +293,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
      * From now on only these nodes are asked, and given records. The others are clients, as in libp2p's Kademlia.
      *
      * @param met servers that may lack this node's records. The next input joins through them
-     * @hidden
      */
-    @Internal
     public void useServers(Predicate<NodeId> isServer, List<Contact> met) {
         table.isServer = isServer;
         newServers.addAll(met);

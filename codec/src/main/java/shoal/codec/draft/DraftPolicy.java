@@ -5,7 +5,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.draft.Draft.Bet;
 import shoal.codec.draft.Proposal.Source;
-import shoal.codec.internal.Internal;
 
 /**
  * Chooses the source of each draft token, and how many are verified, for the most expected tokens a second (ADR 58). One policy serves
@@ -199,9 +198,7 @@ public final class DraftPolicy {
      * The same, where some of the tokens beside it are drafts. These do not lower a token's worth, or the last answer would never draft.
      *
      * @param others the other answers in the step
-     * @hidden
      */
-    @Internal
     public int length(Draft draft, Step step, int others) {
         if (measuresPlain()) {
             return 0;

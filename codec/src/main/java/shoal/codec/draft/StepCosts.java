@@ -1,7 +1,6 @@
 package shoal.codec.draft;
 
 import java.util.stream.IntStream;
-import shoal.codec.internal.Internal;
 
 /**
  * The measured time of a decode step by its size. Times drift with the context and the machine's load, far more than their ratios do.
@@ -82,12 +81,7 @@ public final class StepCosts {
         return micros(tokens, 0);
     }
 
-    /**
-     * The same, if the draft block also drafts so many tokens.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same, if the draft block also drafts so many tokens. */
     public double micros(int tokens, int blockDepth) {
         double log = terms[LEVEL];
         for (int i = BLOCK; i < TERMS; i++) {

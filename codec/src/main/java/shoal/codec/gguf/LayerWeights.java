@@ -6,7 +6,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.IntUnaryOperator;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.gguf.LayerLoop;
 import shoal.codec.metainfo.ModelManifest;
 
 /** The sizes of a model's parts: in memory, and as bytes that one token reads. */

@@ -6,7 +6,6 @@ import java.util.List;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.gguf.LayerLoop;
 
 /**
  * Decides which tensors go to which shard. Each shard gets consecutive layers and the tensors that all stages need,

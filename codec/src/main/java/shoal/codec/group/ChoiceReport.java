@@ -13,9 +13,8 @@ import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
 
@@ -32,11 +31,7 @@ public record ChoiceReport(
         return of(chosen, running, NodeSpeeds.ASSUMED_PROMPT_SPEEDUP);
     }
 
-    /**
-     * @param promptSpeedup that the groups were chosen with
-     * @hidden
-     */
-    @Internal
+    /** @param promptSpeedup that the groups were chosen with */
     public Map<String, Object> of(
             GroupPlan chosen, Map<LayerRange, GroupMessage.Standing> running, double promptSpeedup) {
         List<NodeId> leaders = question.stages().stream()

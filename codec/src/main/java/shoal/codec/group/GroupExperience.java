@@ -13,7 +13,6 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 
 /**
  * What running groups have shown of their helpers: which cannot be linked, which do much less than their share, and which gain nothing. A verdict expires,
@@ -198,12 +197,7 @@ public final class GroupExperience {
         return holding(unlinked, nowNanos);
     }
 
-    /**
-     * The leaders and helpers whose group has gained nothing.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The leaders and helpers whose group has gained nothing. */
     public Set<Set<NodeId>> fruitless(long nowNanos) {
         return holding(fruitless, nowNanos);
     }

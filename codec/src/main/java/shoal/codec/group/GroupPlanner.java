@@ -10,8 +10,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.pipeline.NodeSpeeds;
 
 /** Decides which stages of a pipeline are computed together, by whom, and when running groups are dealt anew (docs/operate/PLACEMENT.md). */
 public final class GroupPlanner {
@@ -90,9 +89,7 @@ public final class GroupPlanner {
      * As {@link #plan(GroupQuestion, List)}, with what has been measured of prompts.
      *
      * @param promptSpeedup as {@link NodeSpeeds#promptSpeedup}
-     * @hidden
      */
-    @Internal
     public static GroupPlan plan(GroupQuestion question, List<Crew> running, double promptSpeedup) {
         var cost = new TensorParallelCostModel(question, promptSpeedup);
         GroupPlan fresh = plan(cost);

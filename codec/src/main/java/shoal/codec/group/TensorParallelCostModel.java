@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.GroupPlan.Crew;
-import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.NodeSpeeds;
 
 /** Predicts a group's time for a decode token and a prefill token near the start of a sequence, from the nodes' speeds and their links. */
 final class TensorParallelCostModel {

@@ -12,8 +12,6 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.member.ControlPlane;
 import shoal.codec.wire.Right;
 
 /**
@@ -215,12 +213,7 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
         });
     }
 
-    /**
-     * As {@link ControlPlane#isLarge}.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link ControlPlane#isLarge}. */
     public boolean isLarge() {
         return ControlPlane.isLarge(members.size());
     }

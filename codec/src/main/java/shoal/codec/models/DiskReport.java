@@ -7,7 +7,6 @@ import java.util.stream.Collectors;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.Internal;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 
@@ -117,12 +116,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
         return read(new ByteCursor(bytes));
     }
 
-    /**
-     * Leaves what a later version has appended.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Leaves what a later version has appended. */
     public static DiskReport read(ByteCursor in) {
         return new DiskReport(
                 ModelFieldCodec.number(in),

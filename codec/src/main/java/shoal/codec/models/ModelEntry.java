@@ -9,7 +9,6 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.ModelName;
-import shoal.codec.internal.Internal;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
@@ -98,12 +97,7 @@ public record ModelEntry(
         return !source.equals(name);
     }
 
-    /**
-     * A new entry that also answers to these names.
-     *
-     * @hidden
-     */
-    @Internal
+    /** A new entry that also answers to these names. */
     public ModelEntry alsoNamed(List<String> others) {
         List<String> all =
                 Stream.concat(Stream.of(name), others.stream()).distinct().toList();

@@ -14,7 +14,6 @@ import java.util.stream.Stream;
 import shoal.codec.base.Machine;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 
 /**
  * The pulls of one machine. Of several members that begin the same pull, one goes on. A pull ends when the list has its result or a later
@@ -129,12 +128,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         return open().map(run -> ModelName.plain(run.begin.name)).collect(Collectors.toSet());
     }
 
-    /**
-     * No client follows this run, so its failure is to stay in the reports, however early it comes. Call it before the run ends.
-     *
-     * @hidden
-     */
-    @Internal
+    /** No client follows this run, so its failure is to stay in the reports, however early it comes. Call it before the run ends. */
     public void keepFailure(long run) {
         run(run).keepsFailure = true;
     }

@@ -11,7 +11,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 import shoal.codec.member.Member;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Right;
@@ -50,10 +49,7 @@ public record Survey(ModelList list, List<Seen> machines) {
     /**
      * Puts the members' replies in place of their latest reports. A report that was already under way can arrive after a reply, and
      * would hide a pull that has just begun.
-     *
-     * @hidden
      */
-    @Internal
     public Survey withReplies(Map<NodeId, DiskReport> replies) {
         return new Survey(
                 list,

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.prefix.KvTransferPlanner;
+import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 

@@ -1,7 +1,7 @@
 package shoal.codec.pipeline;
 
 import java.util.Map;
-import shoal.codec.internal.prefix.KvTransferPlanner;
+import shoal.codec.prefix.KvTransferPlanner;
 
 /**
  * Keys and values that a stage which takes over was sent before, by the one that is lost.

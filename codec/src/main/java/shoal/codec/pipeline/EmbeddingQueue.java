@@ -13,7 +13,6 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
-import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;

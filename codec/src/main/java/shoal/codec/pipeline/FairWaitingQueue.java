@@ -6,7 +6,6 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.pipeline.QueueLimits;
 
 /**
  * The sequences that wait for admission. The user with the fewest running sequences goes next, and among equals the one

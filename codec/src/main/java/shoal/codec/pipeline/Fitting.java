@@ -8,7 +8,6 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.internal.Internal;
 
 /**
  * Places a model with the context that its costs ask for, or else with the longest that the nodes hold. Forecasts, plans, coordinators
@@ -129,12 +128,7 @@ public final class Fitting {
                 : fit;
     }
 
-    /**
-     * The same nodes with the cut of {@link PlacementPlanner#placeEvenly}, unless much more would have to be fetched for that.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same nodes with the cut of {@link PlacementPlanner#placeEvenly}, unless much more would have to be fetched for that. */
     public static Fit evened(Fit fit) {
         if (fit.plan().runs().size() < 2 || Moving.kind(fit) != MixturePlanner.Kind.LAYERS) {
             return fit;
@@ -143,12 +137,7 @@ public final class Fitting {
         return Moving.fetchesMuchMore(even, fit) ? fit : even;
     }
 
-    /**
-     * The fit's plan with each node's contribution.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The fit's plan with each node's contribution. */
     public static PlacementPlan explained(Fit fit) {
         PlacementPlan best = PlacementPlanner.explain(fit.cut().question());
         PlacementPlan own = fit.plan();

@@ -4,7 +4,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Machine;
-import shoal.codec.internal.Internal;
 
 /**
  * The failure detector for one machine. Heartbeats go out at a steady pace, and each reply is a sign of life. The
@@ -109,12 +108,7 @@ public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> 
         idle = loose;
     }
 
-    /**
-     * Replaces the loose bounds while the machine answers and does not serve. It takes effect with the next input.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Replaces the loose bounds while the machine answers and does not serve. It takes effect with the next input. */
     public void whileIdle(Bounds bounds, long nowNanos) {
         if (bounds.pace().compareTo(idle.pace()) < 0) {
             changePace(nowNanos);

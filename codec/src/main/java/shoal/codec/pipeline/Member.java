@@ -5,7 +5,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 
 /**
  * What {@link Upkeep} knows of a node.
@@ -28,12 +27,7 @@ public record Member(
         onDisk = Set.copyOf(onDisk);
     }
 
-    /**
-     * Whether it need not fetch these layers.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether it need not fetch these layers. */
     public boolean has(LayerRange layers) {
         return Stream.concat(loaded.stream(), onDisk.stream()).anyMatch(range -> range.contains(layers));
     }

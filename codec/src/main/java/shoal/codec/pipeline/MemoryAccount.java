@@ -1,7 +1,6 @@
 package shoal.codec.pipeline;
 
 import java.util.List;
-import shoal.codec.internal.Internal;
 
 /**
  * The one account of memory: what a model's stages need on a machine, and how long a context the rest holds. Forecasts, the planner,
@@ -16,12 +15,7 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
     /** Where it costs no speed, placements leave room for so many. A coding agent's first turn has half as many. */
     public static final int ROOMY_CONTEXT = 32_768;
 
-    /**
-     * Every coding agent works with so many positions. Placements prefer this to {@link #ROOMY_CONTEXT}.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Every coding agent works with so many positions. Placements prefer this to {@link #ROOMY_CONTEXT}. */
     public static final int AGENT_CONTEXT = 49_152;
 
     /** A model that fits only with fewer positions is refused. */
@@ -46,12 +40,7 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
         stages = List.copyOf(stages);
     }
 
-    /**
-     * The smallest offer that holds the process as well. A smaller one is meant for layers, which get up to half of this.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The smallest offer that holds the process as well. A smaller one is meant for layers, which get up to half of this. */
     public static long leastWholeOffer() {
         return 2 * PROCESS_BYTES;
     }

@@ -10,8 +10,6 @@ import java.util.function.LongToIntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
-import shoal.codec.internal.pipeline.PipelineSpeed;
-import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.wire.Slice;
 
 /**

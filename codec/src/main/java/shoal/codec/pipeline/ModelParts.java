@@ -8,7 +8,6 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 
 /**
  * A model, cut as finely as it can be: its shard files, or the layers of an unsplit one. Each range that the methods take consists of
@@ -22,63 +21,33 @@ public record ModelParts(List<LayerRange> ranges, List<Long> bytes, CutCosts cut
         bytes = List.copyOf(bytes);
     }
 
-    /**
-     * The parts of these layers.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The parts of these layers. */
     public IntStream within(LayerRange layers) {
         return IntStream.range(0, ranges.size()).filter(part -> layers.contains(ranges.get(part)));
     }
 
-    /**
-     * The weights of these layers.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The weights of these layers. */
     public long weights(LayerRange layers) {
         return within(layers).mapToLong(bytes::get).sum();
     }
 
-    /**
-     * The weights of these parts, and the memory of one sequence in them.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The weights of these parts, and the memory of one sequence in them. */
     public long memory(int firstPart, int lastPart) {
         return weights(layers(firstPart, lastPart)) + cuts.contextBytes(firstPart, lastPart);
     }
 
-    /**
-     * The same for layers; 0 for those that are no whole part.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same for layers; 0 for those that are no whole part. */
     public long memory(LayerRange layers) {
         int[] within = within(layers).toArray();
         return within.length == 0 ? 0 : memory(within[0], within[within.length - 1]);
     }
 
-    /**
-     * The same model with a sequence of another length.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same model with a sequence of another length. */
     public ModelParts withContext(int positions) {
         return new ModelParts(ranges, bytes, cuts.withPositions(positions), privacy);
     }
 
-    /**
-     * The longest sequence that these stages hold in so many bytes, at most as long as the costs count.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The longest sequence that these stages hold in so many bytes, at most as long as the costs count. */
     public int longestContext(List<LayerRange> stages, long memoryBytes) {
         int low = 0;
         for (int high = cuts.positions(); low < high; ) {
@@ -92,12 +61,7 @@ public record ModelParts(List<LayerRange> ranges, List<Long> bytes, CutCosts cut
         return low;
     }
 
-    /**
-     * The layers of these parts.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The layers of these parts. */
     public LayerRange layers(int firstPart, int lastPart) {
         return new LayerRange(
                 ranges.get(firstPart).first(), ranges.get(lastPart).last());

@@ -9,7 +9,6 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 
 /**
  * Decides whether running layers should move. A move costs time and traffic, and measurements are never exact, so the
@@ -107,12 +106,7 @@ public final class Moving {
                                         > node.memoryBytes());
     }
 
-    /**
-     * Whether the present nodes hold their layers but not the context that the question counts, and the plan's do.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether the present nodes hold their layers but not the context that the question counts, and the plan's do. */
     public static boolean lengthensContext(PlacementPlanner.Question question, PlacementPlan plan, Placement now) {
         int positions = question.cuts().positions();
         return positions > 0

@@ -2,7 +2,6 @@ package shoal.codec.pipeline;
 
 import java.util.List;
 import shoal.codec.command.Result;
-import shoal.codec.internal.Internal;
 
 /**
  * A node's GPU. The node's speed is stated for layers that fit on it, and the CPU computes the others.
@@ -47,12 +46,7 @@ public record Offloading(long bytes, double speedup) {
         return layerBytes <= bytes ? 1 : 1 + (speedup - 1) * (layerBytes - bytes) / layerBytes;
     }
 
-    /**
-     * The time of these layers, from what it would be if they all fitted.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The time of these layers, from what it would be if they all fitted. */
     public long nanos(long fittingNanos, long layerBytes) {
         return speedup == 1 ? fittingNanos : Math.round(fittingNanos * slowdown(layerBytes));
     }

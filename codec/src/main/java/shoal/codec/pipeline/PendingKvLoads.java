@@ -9,8 +9,7 @@ import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import shoal.codec.base.PictureSpan;
-import shoal.codec.internal.pipeline.KvConnector;
-import shoal.codec.internal.prefix.KvTransferPlanner;
+import shoal.codec.prefix.KvTransferPlanner;
 
 /** The sequences that wait for KV pages from elsewhere: the scheduler's side of the {@link KvConnector}. */
 final class PendingKvLoads implements KvConnector {

@@ -6,8 +6,6 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.pipeline.NodeSpeeds;
-import shoal.codec.internal.pipeline.PipelineSpeed;
 import shoal.codec.wire.Frame;
 
 /**

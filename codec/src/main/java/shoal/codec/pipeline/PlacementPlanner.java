@@ -17,9 +17,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.placement.PlacementSearch;
-import shoal.codec.internal.placement.SparePlanner;
 
 /**
  * Assigns a model's parts to nodes. {@link PlacementSearch} finds the best consecutive ranges from each part's cost on each
@@ -193,12 +190,7 @@ public final class PlacementPlanner {
             return among(candidates.stream().map(as).toList());
         }
 
-        /**
-         * The same problem for another number of sequences.
-         *
-         * @hidden
-         */
-        @Internal
+        /** The same problem for another number of sequences. */
         public Question withSequences(int count) {
             return new Question(partBytes, candidates, coordinator, links, count, keep, cuts, privacy);
         }
@@ -207,12 +199,7 @@ public final class PlacementPlanner {
             return new Question(partBytes, candidates, coordinator, links, sequences, true, cuts, privacy);
         }
 
-        /**
-         * The same problem with room for another context.
-         *
-         * @hidden
-         */
-        @Internal
+        /** The same problem with room for another context. */
         public Question withContext(int positions) {
             return new Question(
                     partBytes, candidates, coordinator, links, sequences, keep, cuts.withPositions(positions), privacy);
@@ -286,10 +273,7 @@ public final class PlacementPlanner {
     /**
      * As {@link #place}. A lone sequence's nodes then divide the layers as evenly as they can without slowing it much.
      * That speeds up its prompts, and further requests.
-     *
-     * @hidden
      */
-    @Internal
     public static PlacementPlan placeEvenly(Question question) {
         return solve(question, false, question.sequences() == 1 && !question.keep());
     }

@@ -1,7 +1,5 @@
 package shoal.codec.pipeline;
 
-import shoal.codec.internal.pipeline.PipelineSpeed;
-
 /**
  * Sizes the chunks of one prompt by the time that its last chunks took. A token's cost grows with its position, by a
  * factor that depends on the model, the kernels and the cache type, so it is measured at the depth that the prompt has

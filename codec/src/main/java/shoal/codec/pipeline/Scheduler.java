@@ -21,11 +21,6 @@ import shoal.codec.base.PictureSpan;
 import shoal.codec.base.TimeLeft;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.pipeline.KvConnector;
-import shoal.codec.internal.pipeline.NodeSpeeds;
-import shoal.codec.internal.pipeline.QueueLimits;
-import shoal.codec.internal.pipeline.SchedulerLoad;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -477,31 +472,17 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         batchBuilder.growIf(mayPay);
     }
 
-    /**
-     * @param isSo whether a stage computes on a GPU
-     * @hidden
-     */
-    @Internal
+    /** @param isSo whether a stage computes on a GPU */
     public void onDevices(BooleanSupplier isSo) {
         batchBuilder.onDevicesIf(isSo);
     }
 
-    /**
-     * The entrance for pages from other stages and from disks.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The entrance for pages from other stages and from disks. */
     public KvConnector connector() {
         return admitted.connector;
     }
 
-    /**
-     * What this scheduler has to do.
-     *
-     * @hidden
-     */
-    @Internal
+    /** What this scheduler has to do. */
     public SchedulerLoad workload() {
         return workload;
     }
@@ -570,12 +551,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 .reduce(Math.max(admitted.queue.neededContext(), outgrown.neededContext()), Math::max);
     }
 
-    /**
-     * The sessions that hold pages, in order of admission. They are few, however many wait.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The sessions that hold pages, in order of admission. They are few, however many wait. */
     public List<Long> runningSessions() {
         var sessions = new ArrayList<Long>(admitted.active().size());
         admitted.active().forEach(sequence -> sessions.add(sequence.id()));

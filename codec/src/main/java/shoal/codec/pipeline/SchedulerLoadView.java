@@ -5,9 +5,6 @@ import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.pipeline.NodeSpeeds;
-import shoal.codec.internal.pipeline.PipelineSpeed;
-import shoal.codec.internal.pipeline.SchedulerLoad;
 import shoal.codec.wire.Frame;
 
 /** Reads a scheduler's {@link SchedulerLoad} from its table of sequences. */

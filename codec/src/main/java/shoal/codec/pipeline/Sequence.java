@@ -12,7 +12,6 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.draft.Draft;
-import shoal.codec.internal.pipeline.KvConnector;
 import shoal.codec.wire.SamplingState;
 
 /**

@@ -15,8 +15,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.wire.Frame;
 
 /**
@@ -235,12 +234,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         return awaited(nowNanos, ControlPlane.isLarge(witnesses.size()));
     }
 
-    /**
-     * The same, for a coordinator that knows the swarm's size.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same, for a coordinator that knows the swarm's size. */
     public Set<NodeId> awaited(long nowNanos, boolean isLarge) {
         boolean decides = isWorking() || state == State.LOOKING && nowNanos >= patientUntil;
         var awaited = new HashSet<NodeId>();

@@ -7,8 +7,6 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.placement.PlacementReconciler;
 
 /**
  * Keeps a pipeline up while nodes join, leave, die and pause: placement, failover and draining. A {@link Way} is a route through the nodes.
@@ -119,12 +117,7 @@ public final class Upkeep implements Machine<UpkeepInput, UpkeepEffect> {
         return reconciler.looksForBetter();
     }
 
-    /**
-     * The machine behind this class, with what it has beyond the released members.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The machine behind this class, with what it has beyond the released members. */
     public PlacementReconciler reconciler() {
         return reconciler;
     }

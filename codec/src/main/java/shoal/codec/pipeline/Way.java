@@ -7,7 +7,6 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
 
 /**
  * The stages of a pipeline. Each way that is tried has an epoch of its own.
@@ -26,12 +25,7 @@ public record Way(Epoch epoch, List<LayerRange> cut, List<NodeId> nodes) {
         return nodes.contains(node);
     }
 
-    /**
-     * Which layers a node runs, to be read.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Which layers a node runs, to be read. */
     public String layersOf(NodeId node) {
         return IntStream.range(0, cut.size())
                 .filter(stage -> nodes.get(stage).equals(node))

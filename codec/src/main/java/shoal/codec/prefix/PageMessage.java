@@ -9,7 +9,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.PrefixFieldCodec;
 import shoal.codec.wire.Frame;
 
 /** Copies KV pages between running stages. The coordinator has one node offer them and another append them, and never sees them itself. */

@@ -7,7 +7,6 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.PrefixFieldCodec;
 import shoal.codec.wire.Frame;
 
 /** One remote prefill, in this order: {@link Ask}, {@link Offer}, some probes, {@link Read}, then {@link Block}s. */

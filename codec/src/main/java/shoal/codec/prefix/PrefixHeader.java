@@ -10,7 +10,6 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.prefix.PrefixFieldCodec;
 
 /**
  * The start of a prefix file, which fixes where everything else lies (docs/internals/FORMATS.md). The parts follow it in order.

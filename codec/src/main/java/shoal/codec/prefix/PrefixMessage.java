@@ -2,6 +2,7 @@ package shoal.codec.prefix;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
@@ -10,8 +11,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.base.Arithmetic;
-import shoal.codec.internal.prefix.PrefixFieldCodec;
 import shoal.codec.wire.Frame;
 
 /** What a coordinator asks a node about kept prefixes, and the node's answers. Prompts appear only as hashes. */

@@ -1,12 +1,10 @@
 package shoal.codec.prefix;
 
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.base.Arithmetic;
-import shoal.codec.internal.prefix.PrefixFieldCodec;
 
 /**
  * Everything beside the tokens that decides the bits of keys, values and states.
@@ -21,14 +19,10 @@ public record StateKind(Hash256 model, String order, String cache) {
         Bounds.requireText("cache type", cache, PrefixFieldCodec.MAX_TEXT_BYTES);
     }
 
-    /** @hidden */
-    @Internal
     public static StateKind of(Hash256 model, Arithmetic arithmetic) {
         return new StateKind(model, arithmetic.textBesideCache(), arithmetic.cache());
     }
 
-    /** @hidden */
-    @Internal
     public Arithmetic arithmetic() {
         return Arithmetic.parse(order, cache);
     }

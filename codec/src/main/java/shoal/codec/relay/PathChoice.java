@@ -11,7 +11,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Machine;
-import shoal.codec.internal.Internal;
 
 /**
  * Chooses the route on which one side of a link sends; each side chooses for itself. A route is used only after it has
@@ -244,12 +243,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
         paths.put(first, current);
     }
 
-    /**
-     * Says whether the route in use stays within a local network.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Says whether the route in use stays within a local network. */
     public void setLocal(boolean local) {
         isLocal = local;
     }

@@ -4,7 +4,6 @@ import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Machine;
-import shoal.codec.internal.Internal;
 
 /**
  * Keeps one process registered at one relay. It dials over UDP, over TCP too when UDP stays silent, and goes back to UDP when that
@@ -82,10 +81,7 @@ public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep
     /**
      * Says whether the relay lies in this machine's own network. No router can then forget a mapping, so a late reply calls for no haste,
      * and only the end of the connection for a new dial.
-     *
-     * @hidden
      */
-    @Internal
     public void setLocal(boolean local) {
         isLocal = local;
     }

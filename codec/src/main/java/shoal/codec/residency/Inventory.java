@@ -3,8 +3,7 @@ package shoal.codec.residency;
 import java.util.List;
 import java.util.Optional;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
@@ -42,12 +41,7 @@ public record Inventory(List<Member> members, boolean isOwner, boolean isPrivate
         return !members.isEmpty();
     }
 
-    /**
-     * As {@link ControlPlane#isLarge}.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link ControlPlane#isLarge}. */
     public boolean isLarge() {
         return ControlPlane.isLarge(members.size());
     }

@@ -5,7 +5,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import shoal.codec.internal.pipeline.QueueLimits;
+import shoal.codec.pipeline.QueueLimits;
 
 /**
  * Keeps a model that serves a crowd in memory for a least time. Most of a crowd waits in a queue, where it holds no model. Two crowds whose

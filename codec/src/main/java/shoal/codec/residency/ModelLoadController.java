@@ -15,8 +15,6 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.MachineShortage;
-import shoal.codec.internal.residency.ModelServingNodes;
 
 /**
  * Decides which models are loaded and evicted, on the machine that is the swarm's steward. Models get room in the order of their

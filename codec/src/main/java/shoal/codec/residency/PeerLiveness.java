@@ -12,8 +12,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.internal.residency.ClusterSummary;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.models.DiskReport;
 
 /**

@@ -18,8 +18,6 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.residency.ClusterSummary;
 import shoal.codec.wire.Frame;
 
 /**
@@ -57,8 +55,6 @@ public record Report(
         return toFrame(ClusterSummary.NONE);
     }
 
-    /** @hidden */
-    @Internal
     public Frame.Residency toFrame(ClusterSummary summary) {
         var out = new ByteWriter()
                 .putLong(boot)
@@ -127,12 +123,7 @@ public record Report(
         return decoder.withWords(decoder.report());
     }
 
-    /**
-     * The summary that follows a report, or {@link ClusterSummary#NONE}.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The summary that follows a report, or {@link ClusterSummary#NONE}. */
     public static ClusterSummary summaryOf(Frame.Residency frame) {
         var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
         decoder.withWords(decoder.report());

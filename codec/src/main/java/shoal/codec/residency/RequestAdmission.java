@@ -12,7 +12,6 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.residency.ModelRequestCounts.Hold;
 
 /** Admits the requests of this machine's clients. Each waits until its model is ready, and then holds it in memory until it is over. */

@@ -16,11 +16,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.internal.residency.ClusterSummary;
-import shoal.codec.internal.residency.ModelServingNodes;
-import shoal.codec.internal.residency.RequestStatus;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.Supply;
@@ -103,12 +99,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         neighbours.tellAll();
     }
 
-    /**
-     * What follows this machine's reply to a report.
-     *
-     * @hidden
-     */
-    @Internal
+    /** What follows this machine's reply to a report. */
     public ClusterSummary summary(long nowNanos) {
         if (!neighbours.areMany() || !neighbours.isController(self)) {
             return ClusterSummary.NONE;
@@ -119,12 +110,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         return new ClusterSummary(neighbours.summary(), loads);
     }
 
-    /**
-     * Takes in what has followed a reply. The reply itself must be the next input.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Takes in what has followed a reply. The reply itself must be the next input. */
     public void hear(NodeId from, ClusterSummary told, long nowNanos) {
         if (!neighbours.watchesAll() && neighbours.isController(from) && !told.equals(ClusterSummary.NONE)) {
             neighbours.hear(told, nowNanos);
@@ -161,12 +147,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
         return followed != 0 && !isOrphan;
     }
 
-    /**
-     * Why each model that is loaded or asked for does not answer, by its file. Those that answer have no entry.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Why each model that is loaded or asked for does not answer, by its file. Those that answer have no entry. */
     public Map<String, RequestStatus> waits() {
         return waits;
     }

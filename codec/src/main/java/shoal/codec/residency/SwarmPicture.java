@@ -8,8 +8,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.residency.SharedWeights;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
@@ -147,12 +145,7 @@ public record SwarmPicture(
                 preset);
     }
 
-    /**
-     * The file under which a model's weights are in memory, or on their way there; else its own.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The file under which a model's weights are in memory, or on their way there; else its own. */
     public String loadedAs(String file) {
         return SharedWeights.loadedAs(this, file);
     }

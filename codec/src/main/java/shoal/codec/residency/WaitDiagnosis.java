@@ -13,15 +13,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.MachineShortage;
-import shoal.codec.internal.residency.ModelServingNodes;
-import shoal.codec.internal.residency.RequestStatus;
-import shoal.codec.internal.residency.RequestStatus.Kind;
 import shoal.codec.member.Member;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.Supply;
 import shoal.codec.models.SwarmModel;
+import shoal.codec.residency.RequestStatus.Kind;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 

@@ -19,16 +19,15 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.internal.placement.Holding;
-import shoal.codec.internal.placement.Layout;
-import shoal.codec.internal.placement.PlacementReconciler;
-import shoal.codec.internal.placement.Situation;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.pipeline.Holding;
 import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.Layout;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
+import shoal.codec.pipeline.PlacementReconciler;
+import shoal.codec.pipeline.Situation;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.pipeline.Upkeep;
 import shoal.codec.pipeline.UpkeepEffect;
@@ -315,22 +314,12 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         return engine == null ? 0 : engine.size() - engine.heldCount();
     }
 
-    /**
-     * Whether a pipeline stands, and no answer runs on it.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether a pipeline stands, and no answer runs on it. */
     public boolean isIdle() {
         return ready() != null && admittedCount() == 0;
     }
 
-    /**
-     * Says whether a change waits until it {@link #isIdle}. If that takes minutes, new requests are held back. It counts from the next input.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Says whether a change waits until it {@link #isIdle}. If that takes minutes, new requests are held back. It counts from the next input. */
     public void awaitIdle(boolean isDue) {
         awaitsIdle = isDue;
     }
@@ -564,22 +553,12 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         }
     }
 
-    /**
-     * How the nodes are watched that no {@link UpkeepEffect.Watch} names.
-     *
-     * @hidden
-     */
-    @Internal
+    /** How the nodes are watched that no {@link UpkeepEffect.Watch} names. */
     public Liveness.Bounds idleBounds() {
         return idleBounds;
     }
 
-    /**
-     * As {@link ControlPlane#isLarge}. A standby's placement knows no nodes.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link ControlPlane#isLarge}. A standby's placement knows no nodes. */
     public boolean isLarge() {
         return reconciler.isLarge() || ControlPlane.isLarge(nodes.size());
     }
@@ -653,9 +632,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
      * What a search for a better plan must know of the load.
      *
      * @param mayReplicate the nodes whose version, trust and power allow them to answer as replicas
-     * @hidden
      */
-    @Internal
     public Situation situation(Set<NodeId> mayReplicate) {
         if (engine == null || !(ready() instanceof Pipeline primary) || !world.allowsReplicas()) {
             return Situation.QUIET;

@@ -24,20 +24,15 @@ import shoal.codec.audit.Receipt;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.pipeline.NodeSpeeds;
-import shoal.codec.internal.pipeline.QueueLimits;
-import shoal.codec.internal.pipeline.SchedulerCounters;
-import shoal.codec.internal.prefix.KvTransferPlanner;
-import shoal.codec.internal.serving.KvMover;
-import shoal.codec.internal.serving.KvTransferScheduler;
-import shoal.codec.internal.serving.KvTransport;
-import shoal.codec.internal.serving.LegacyKvMover;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
+import shoal.codec.pipeline.NodeSpeeds;
+import shoal.codec.pipeline.QueueLimits;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.SchedulerCounters;
 import shoal.codec.pipeline.StageLoad;
+import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.serving.RequestState.Status;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
@@ -176,44 +171,24 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return replicas;
     }
 
-    /**
-     * The nodes that hold a replica's stage.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The nodes that hold a replica's stage. */
     public Set<NodeId> replicaNodes() {
         return replicas.nodes();
     }
 
-    /**
-     * The primary and its replicas, each of which runs {@link Scheduler.Settings#maxActive} requests at a time.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The primary and its replicas, each of which runs {@link Scheduler.Settings#maxActive} requests at a time. */
     public int pipelines() {
         return replicas.all().size();
     }
 
-    /**
-     * The scheduler of each of these, by the number that names the pipeline in frames. They are for queries.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The scheduler of each of these, by the number that names the pipeline in frames. They are for queries. */
     public Map<Long, Scheduler> schedulers() {
         var all = new LinkedHashMap<Long, Scheduler>();
         replicas.all().forEach(each -> all.put(each.number, each.scheduler));
         return all;
     }
 
-    /**
-     * What the stages of each standing replica have computed.
-     *
-     * @hidden
-     */
-    @Internal
+    /** What the stages of each standing replica have computed. */
     public Map<Pipeline, StageLoad> replicaLoads() {
         var loads = new LinkedHashMap<Pipeline, StageLoad>();
         replicas.all().stream()
@@ -223,32 +198,17 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return loads;
     }
 
-    /**
-     * Of all pipelines that this engine has had.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Of all pipelines that this engine has had. */
     public SchedulerCounters counts() {
         return replicas.counts();
     }
 
-    /**
-     * How many positions each node has prefilled in sections, each layer counted.
-     *
-     * @hidden
-     */
-    @Internal
+    /** How many positions each node has prefilled in sections, each layer counted. */
     public Map<NodeId, Long> sectionPositions() {
         return Map.copyOf(sectionPositions);
     }
 
-    /**
-     * As {@link Scheduler#divergence}, in the pipeline that has the most of this prompt.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link Scheduler#divergence}, in the pipeline that has the most of this prompt. */
     public Scheduler.@Nullable Divergence divergence(String user, List<Integer> prompt) {
         var probe = new Scheduler.Request(
                 1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user);
@@ -281,12 +241,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return stages.isPlaced() ? stages.pipeline() : null;
     }
 
-    /**
-     * Whether a stage of the {@link #pipeline} computes on a device whose results are never exact.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether a stage of the {@link #pipeline} computes on a device whose results are never exact. */
     public boolean dependsOnBatch() {
         return stages.isPlaced() && stages.arithmetic().dependsOnBatch();
     }
@@ -327,22 +282,12 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         return primary.scheduler.awaited();
     }
 
-    /**
-     * The primary's, for queries. {@link #load} has it too, but counts the queue.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The primary's, for queries. {@link #load} has it too, but counts the queue. */
     public Scheduler scheduler() {
         return primary.scheduler;
     }
 
-    /**
-     * Drops the prefix cache of these {@link Users#scope}s at the next input. Their running requests leave nothing behind.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Drops the prefix cache of these {@link Users#scope}s at the next input. Their running requests leave nothing behind. */
     public void forget(Predicate<String> scopes) {
         forgotten.add(scopes);
     }

@@ -6,12 +6,11 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.base.Arithmetic;
-import shoal.codec.internal.pipeline.KvConnector;
-import shoal.codec.internal.prefix.KvTransferPlanner;
-import shoal.codec.internal.serving.KvMover;
+import shoal.codec.base.Arithmetic;
+import shoal.codec.pipeline.KvConnector;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageLoad;
+import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.serving.RequestState.Status;
 

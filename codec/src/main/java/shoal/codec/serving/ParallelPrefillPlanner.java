@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.prefix.PageHashes;
 
 /**

@@ -12,11 +12,9 @@ import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.pipeline.SchedulerLoad;
-import shoal.codec.internal.prefix.KvTransferPlanner;
-import shoal.codec.internal.serving.KvTransferScheduler;
-import shoal.codec.internal.serving.ReplicaLoadBalancer;
 import shoal.codec.pipeline.Scheduler;
+import shoal.codec.pipeline.SchedulerLoad;
+import shoal.codec.prefix.KvTransferPlanner;
 
 /**
  * Gives requests to an engine's pipelines, and moves them, as the {@link ReplicaLoadBalancer} decides. A request moves as it would after a

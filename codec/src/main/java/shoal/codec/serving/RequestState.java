@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.pipeline.KvConnector;
+import shoal.codec.pipeline.KvConnector;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Provenance;

@@ -5,8 +5,7 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.pipeline.NodeSpeeds;
-import shoal.codec.internal.serving.KvMover;
+import shoal.codec.pipeline.NodeSpeeds;
 
 /**
  * The settings and services that all pipelines of one engine share.

@@ -6,8 +6,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.draft.Proposal;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.serving.KvTransport;
 import shoal.codec.pipeline.Way;
 import shoal.codec.wire.ActivationType;
 
@@ -48,22 +46,12 @@ public interface Surroundings {
         return LayerHolders.NONE;
     }
 
-    /**
-     * Whether a node's sections compute within the KV pages of its answering stage.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether a node's sections compute within the KV pages of its answering stage. */
     default boolean sharesPages(NodeId node) {
         return false;
     }
 
-    /**
-     * Whether two nodes are expected to compute the same bits. One of them may be gone.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether two nodes are expected to compute the same bits. One of them may be gone. */
     default boolean computeAlike(NodeId one, NodeId other) {
         return true;
     }
@@ -71,10 +59,7 @@ public interface Surroundings {
     /**
      * Whether a node of Shoal 0.6 or earlier has a KV cache that its order does not name. A coordinator of that version takes it for F16, and
      * may hand an answer over, or take one.
-     *
-     * @hidden
      */
-    @Internal
     default boolean hasMetUnnamedCache() {
         return false;
     }
@@ -99,22 +84,12 @@ public interface Surroundings {
         return "node " + node.toShortHex();
     }
 
-    /**
-     * Opens one engine's way to the nodes' KV stores. Without one, the driver gets effects about prefixes and pages.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Opens one engine's way to the nodes' KV stores. Without one, the driver gets effects about prefixes and pages. */
     default @Nullable KvTransport openKvNetwork() {
         return null;
     }
 
-    /**
-     * Whether the {@link #holders} may also answer requests, as replicas. It needs a {@link #openKvNetwork}.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether the {@link #holders} may also answer requests, as replicas. It needs a {@link #openKvNetwork}. */
     default boolean allowsReplicas() {
         return false;
     }

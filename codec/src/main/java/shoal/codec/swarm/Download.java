@@ -15,7 +15,6 @@ import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
-import shoal.codec.internal.Internal;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Precedence.Pace;
 import shoal.codec.wire.Frame;
@@ -382,12 +381,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         picker = new PiecePicker(wanted.minus(verified), random);
     }
 
-    /**
-     * It takes over the sources of an earlier download, so it need not leave the origin alone until peers have shown up.
-     *
-     * @hidden
-     */
-    @Internal
+    /** It takes over the sources of an earlier download, so it need not leave the origin alone until peers have shown up. */
     public void skipFirstPause() {
         knowsItsPeers = true;
     }

@@ -1,10 +1,9 @@
 package shoal.codec.wire;
 
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.base.Arithmetic;
 
 /**
  * Says whether a result is exact: whether an undisturbed run would give the same bits. That holds while all of it is
@@ -40,12 +39,7 @@ public record Provenance(String order, boolean exact) {
         return stays == next.exact ? next : next.inexact();
     }
 
-    /**
-     * Whether one process would give the same bits, which is what clients are told. Unlike stages and rounded activations only repeat their own.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether one process would give the same bits, which is what clients are told. Unlike stages and rounded activations only repeat their own. */
     public boolean isOfOneProcess() {
         return exact && !Arithmetic.parse(order).isCut();
     }

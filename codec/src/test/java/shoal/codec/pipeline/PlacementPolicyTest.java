@@ -22,11 +22,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.internal.placement.PlacementPolicy;
-import shoal.codec.internal.placement.PlacementPolicy.Node;
-import shoal.codec.internal.placement.PlacementPolicy.Occasion;
-import shoal.codec.internal.placement.PlacementPolicy.Settings;
-import shoal.codec.internal.placement.Situation;
+import shoal.codec.pipeline.PlacementPolicy.Node;
+import shoal.codec.pipeline.PlacementPolicy.Occasion;
+import shoal.codec.pipeline.PlacementPolicy.Settings;
 
 /** A model of 12.2 GB in 24 layers, whose usual context takes 0.8 GB and whose roomy one 6.4. */
 class PlacementPolicyTest {

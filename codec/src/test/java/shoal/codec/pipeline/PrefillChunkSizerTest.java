@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.internal.pipeline.PipelineSpeed;
 
 class PrefillChunkSizerTest {
     /** A GPU that copies experts from the host takes nearly as long for a short chunk as for a full one. */

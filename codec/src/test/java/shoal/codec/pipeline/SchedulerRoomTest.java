@@ -10,7 +10,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.codec.internal.pipeline.QueueLimits;
 import shoal.codec.pipeline.Scheduler.Input;
 
 /** Answers that lack pages, or a place in the queue. */

@@ -14,7 +14,6 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.ModelServingNodes;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.codec.internal.base.Arithmetic;
+import shoal.codec.base.Arithmetic;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 

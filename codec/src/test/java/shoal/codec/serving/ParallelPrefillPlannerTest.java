@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.Way;
 
 /** Node a answers with 12 layers, of which each takes 100 µs for a token. */

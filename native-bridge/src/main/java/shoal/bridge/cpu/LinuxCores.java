@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashMap;
-import shoal.bridge.internal.library.SysfsList;
+import shoal.bridge.library.SysfsList;
 
 /** Counts performance cores by sysfs. */
 final class LinuxCores {

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
-import shoal.bridge.internal.library.SysfsList;
+import shoal.bridge.library.SysfsList;
 
 /**
  * Reads proc(5) and the control groups. Pressure stall information would not do, since it tells that somebody waits and not who: a model

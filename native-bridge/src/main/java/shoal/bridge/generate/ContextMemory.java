@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.ModelConfig;
@@ -15,7 +15,6 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.internal.Internal;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.PlacementPlan;
@@ -35,12 +34,7 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
         return new ContextMemory(Architectures.config(header), Architectures.layout(header), type);
     }
 
-    /**
-     * The same for any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same for any format. */
     public static ContextMemory of(ModelLayout layout, CacheFormat format) {
         return new ContextMemory(layout.config(), layout.in(format), format.type());
     }

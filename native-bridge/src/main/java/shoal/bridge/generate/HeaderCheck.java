@@ -28,7 +28,6 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.VocabularyFile;
-import shoal.codec.internal.Internal;
 
 /** Finds from the header alone whether a model's layers can be built: every tensor's name, shape and type. */
 public final class HeaderCheck {
@@ -64,12 +63,7 @@ public final class HeaderCheck {
                 .toList();
     }
 
-    /**
-     * As {@link #require(ModelFile)}, for a header that no file has yet.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link #require(ModelFile)}, for a header that no file has yet. */
     public static void requireLayers(Gguf header) {
         var settings = new KernelSettings("scalar", 1);
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {

@@ -31,12 +31,11 @@ import shoal.bridge.model.text.StopTexts;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.bridge.vision.PictureFeed;
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.draft.DraftPolicy;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.base.Arithmetic;
-import shoal.codec.internal.gguf.LayerLoop;
+import shoal.codec.gguf.LayerLoop;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -169,12 +168,7 @@ public final class LocalGenerator implements AutoCloseable {
         return stages.getFirst();
     }
 
-    /**
-     * What decides the bits of its first stage.
-     *
-     * @hidden
-     */
-    @Internal
+    /** What decides the bits of its first stage. */
     public Arithmetic arithmetic() {
         return stages.getFirst().arithmetic();
     }

@@ -11,7 +11,7 @@ import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.gguf.LayerLoop;
+import shoal.codec.gguf.LayerLoop;
 
 /** Runs one sequence through the stages of a {@link Perplexity.Pipeline}. It owns the stages and the sequence's memory. */
 final class StageChain implements AutoCloseable {

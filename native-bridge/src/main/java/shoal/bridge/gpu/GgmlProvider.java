@@ -13,9 +13,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.ggml.GgmlPackage;
-import shoal.bridge.internal.kernel.ggml.GgmlVersion;
-import shoal.bridge.internal.kernel.ggml.OutdatedGgml;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.KernelSettings;
@@ -25,8 +22,10 @@ import shoal.bridge.kernel.device.KernelCache;
 import shoal.bridge.kernel.ggml.Ggml;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.bridge.kernel.ggml.GgmlKernels;
+import shoal.bridge.kernel.ggml.GgmlPackage;
+import shoal.bridge.kernel.ggml.GgmlVersion;
+import shoal.bridge.kernel.ggml.OutdatedGgml;
 import shoal.bridge.library.NativeAccess;
-import shoal.codec.internal.Internal;
 
 /** Offers the devices of an installed ggml: {@code metal:0}, {@code vulkan:0}, and {@code ggml:NAME} for any other. */
 public final class GgmlProvider implements TriedProvider {
@@ -265,8 +264,6 @@ public final class GgmlProvider implements TriedProvider {
                         "", Double.parseDouble(row.get(0)), Double.parseDouble(row.get(1)), Long.parseLong(row.get(2)));
     }
 
-    /** @hidden */
-    @Internal
     public Optional<OutdatedGgml> outdated() {
         if (survey().devices().isEmpty()) {
             return Optional.empty();
@@ -278,12 +275,7 @@ public final class GgmlProvider implements TriedProvider {
                 .map(lack -> new OutdatedGgml(lack, GgmlPackage.findNewer(folder, environment)));
     }
 
-    /**
-     * A sentence if ggml's CPU back end is too slow for the experts that a GPU has no room for.
-     *
-     * @hidden
-     */
-    @Internal
+    /** A sentence if ggml's CPU back end is too slow for the experts that a GPU has no room for. */
     public Optional<String> slowCpuBackEnd(int threads) {
         return ask(survey(), TrialMain.TIME, PROCESSOR, threads).rows().stream()
                 .map(row -> Double.parseDouble(row.getFirst()))

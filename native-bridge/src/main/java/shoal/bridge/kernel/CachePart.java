@@ -1,8 +1,6 @@
 package shoal.bridge.kernel;
 
 import java.lang.foreign.MemorySegment;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.Int8Page;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
 

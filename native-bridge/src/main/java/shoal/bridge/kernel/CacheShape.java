@@ -2,7 +2,6 @@ package shoal.bridge.kernel;
 
 import java.util.List;
 import java.util.stream.IntStream;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.Bounds;
 
 /**

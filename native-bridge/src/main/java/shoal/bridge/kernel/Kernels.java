@@ -3,10 +3,7 @@ package shoal.bridge.kernel;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderDevice;
-import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.Internal;
 
 /**
  * An implementation that runs stages: a CPU with plain loops, one with the Vector API, a native library, a GPU. Weights
@@ -52,12 +49,7 @@ public interface Kernels extends AutoCloseable {
         return false;
     }
 
-    /**
-     * Whether a section takes no second copy of its stage's weights or KV pages.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether a section takes no second copy of its stage's weights or KV pages. */
     default boolean sharesMemoryWithSections() {
         return readsWeightsInPlace();
     }
@@ -79,22 +71,12 @@ public interface Kernels extends AutoCloseable {
     /** Makes a program runnable; its weights were prepared by these kernels. */
     CompiledStage compile(StageProgram program);
 
-    /**
-     * The same for other needs than the usual ones.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same for other needs than the usual ones. */
     default CompiledStage compile(StageProgram program, StageNeeds needs) {
         return compile(program);
     }
 
-    /**
-     * The device that should encode pictures, or null if the CPU should.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The device that should encode pictures, or null if the CPU should. */
     default @Nullable EncoderDevice encoderDevice() {
         return null;
     }
@@ -127,12 +109,7 @@ public interface Kernels extends AutoCloseable {
         return layersThatFit(program);
     }
 
-    /**
-     * The same for other needs than the usual ones.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same for other needs than the usual ones. */
     default int layersThatFit(StageProgram program, DeviceMemory following, StageNeeds needs) {
         return layersThatFit(program, following);
     }

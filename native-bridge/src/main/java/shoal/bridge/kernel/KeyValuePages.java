@@ -5,10 +5,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
 
 /**
  * Keys and values of some of a sequence's positions, from the beginning of a page on, copied out of a stage to be
@@ -154,12 +152,7 @@ public final class KeyValuePages {
                 pages() * shape.offset(part), pages() * shape.part(part).blockBytes(shape.type()));
     }
 
-    /**
-     * Some layers of these, in the same memory.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Some layers of these, in the same memory. */
     public KeyValuePages layers(int first, int count) {
         CacheShape part = shape.slice(first, count);
         MemorySegment slice = bytes.asSlice(pages() * shape.slice(0, first).pageBytes(), pages() * part.pageBytes());

@@ -11,7 +11,6 @@ import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
-import shoal.codec.internal.Internal;
 
 /**
  * The bookkeeping of a sequence's pages, state and snapshots, which all kernels share. A snapshot holds a state block, and keeps the
@@ -257,10 +256,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
     /**
      * Has this empty sequence of a section keep its KV cache within the pages of a stage with more layers. Its windows and states stay
      * its own. Nothing changes if the kernels cannot do that, or if the section keeps other parts than the stage does for those layers.
-     *
-     * @hidden
      */
-    @Internal
     public final void usePoolOf(PagedSequence<?> stage, int firstLayer) {
         synchronized (lock) {
             Bounds.requireRange("positions that are there already", length, 0, 0);
@@ -271,12 +267,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
         }
     }
 
-    /**
-     * Has the kernels find this sequence's paged parts where another has its parts from this one on. Returns false if they cannot.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Has the kernels find this sequence's paged parts where another has its parts from this one on. Returns false if they cannot. */
     protected boolean addressPagesAs(PagedSequence<?> other, int firstPart) {
         return false;
     }
@@ -286,12 +277,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
         return (PageTable<B>) other.pages;
     }
 
-    /**
-     * Whether the other has pages in this sequence's pool.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether the other has pages in this sequence's pool. */
     public final boolean canSharePages(PagedSequence<?> other) {
         return pages.canShare(other.pages);
     }
@@ -299,10 +285,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
     /**
      * Holds another sequence's whole pages of positions first..end-1 without a copy. They replace its own ones, or are appended as by
      * {@link #copyFrom}. The caller has asked {@link #canSharePages}.
-     *
-     * @hidden
      */
-    @Internal
     public final void sharePages(PagedSequence<?> other, int first, int end) {
         synchronized (lock) {
             if (!canSharePages(other)) {
@@ -317,12 +300,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
         }
     }
 
-    /**
-     * Fills in a part that a section has left empty in the pages that it shares.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Fills in a part that a section has left empty in the pages that it shares. */
     public final void copyPartFrom(int part, KeyValuePages from) {
         synchronized (lock) {
             from.requireHeldBy(shape, length);

@@ -1,7 +1,6 @@
 package shoal.bridge.kernel;
 
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.Internal;
 
 /**
  * How a router's logits become experts and their weights. Among equals the lower index wins.
@@ -31,12 +30,7 @@ public record Routing(
         LOGIT
     }
 
-    /**
-     * How many of its best experts make a group's score. rows.cl has the same rule.
-     *
-     * @hidden
-     */
-    @Internal
+    /** How many of its best experts make a group's score. rows.cl has the same rule. */
     public int scoredOfGroup() {
         return score == Score.SOFTMAX && bias == null ? 1 : 2;
     }

@@ -9,10 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderDevice;
-import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.Internal;
 
 /**
  * Kernels that share a stage: the first take its first layers, and so on; the last take what is left, at least all that
@@ -58,12 +55,7 @@ public final class SplitKernels implements Kernels {
         return shares.stream().anyMatch(share -> share.kernels().dependsOnBatch());
     }
 
-    /**
-     * A stage that is split has no sections, so the first kernels decide.
-     *
-     * @hidden
-     */
-    @Internal
+    /** A stage that is split has no sections, so the first kernels decide. */
     @Override
     public boolean sharesMemoryWithSections() {
         return shares.getFirst().kernels().sharesMemoryWithSections();
@@ -100,8 +92,6 @@ public final class SplitKernels implements Kernels {
         return shares.getFirst().kernels().openMatrixDevice();
     }
 
-    /** @hidden */
-    @Internal
     @Override
     public @Nullable EncoderDevice encoderDevice() {
         return shares.getFirst().layers() == 0
@@ -119,8 +109,6 @@ public final class SplitKernels implements Kernels {
         return compile(program, StageNeeds.USUAL);
     }
 
-    /** @hidden */
-    @Internal
     @Override
     public CompiledStage compile(StageProgram program, StageNeeds needs) {
         List<SplitStage.Part> parts = new ArrayList<>();

@@ -3,8 +3,6 @@ package shoal.bridge.kernel;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.codec.internal.Internal;
 
 /**
  * All that a stage computes per batch, as data: a provider gets it once and may turn it into one launch graph.
@@ -51,12 +49,7 @@ public record StageProgram(
         return withCacheFormat(CacheFormat.of(type));
     }
 
-    /**
-     * The same for any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same for any format. */
     public StageProgram withCacheFormat(CacheFormat format) {
         return new StageProgram(
                 slots, input, output, body, head, format.applyTo(cache), layerStarts, pictures, finalStates);

@@ -12,7 +12,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.library.KernelFiles;
 
 /** A native library as a file: it lies in the jar or beside it, and can be loaded only from a file system. */
 final class LibraryFile {

@@ -10,7 +10,6 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.Internal;
 
 /**
  * Has bytes of a mapped file that lie in memory in small pages come there again in {@linkplain LargePages large ones}: a file that was
@@ -84,12 +83,7 @@ public final class PageSettling implements AutoCloseable {
         }
     }
 
-    /**
-     * Whether it will read no block again.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether it will read no block again. */
     public boolean isDone() {
         return done;
     }

@@ -3,7 +3,6 @@ package shoal.bridge.model;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.internal.Internal;
 
 /** One family of models: how its metadata is read, and what its layers compute. */
 public interface Architecture {
@@ -15,12 +14,7 @@ public interface Architecture {
         return false;
     }
 
-    /**
-     * Whether its products exceed the range of F16, in which GPUs add by default. Vulkan clamps such a sum, so no result would show it.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether its products exceed the range of F16, in which GPUs add by default. Vulkan clamps such a sum, so no result would show it. */
     default boolean overflowsHalfSums() {
         return false;
     }

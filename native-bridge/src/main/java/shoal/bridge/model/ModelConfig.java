@@ -4,7 +4,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorPlaces;
-import shoal.codec.internal.Internal;
 
 /**
  * A model's dimensions, from its metadata alone, so a vocabulary file has them too. They are checked against each other
@@ -58,12 +57,7 @@ public record ModelConfig(
         return read(header, true, false);
     }
 
-    /**
-     * As {@link #read(Gguf)}, for families whose layers may differ in their heads. It counts the most.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link #read(Gguf)}, for families whose layers may differ in their heads. It counts the most. */
     public static ModelConfig readWithOwnHeads(Gguf header) {
         return read(header, false, true);
     }

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.library.PageInterleaving;
 import shoal.bridge.library.LargePages;
+import shoal.bridge.library.PageInterleaving;
 import shoal.bridge.library.PageSettling;
 import shoal.bridge.library.UntouchedMemory;
 import shoal.codec.base.ByteRange;
@@ -25,7 +25,6 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.gguf.TensorInfo;
-import shoal.codec.internal.Internal;
 
 /**
  * Owns the mapping of one GGUF: a whole model, a shard, a vocabulary file, a sparse file with some pieces of a model,
@@ -278,12 +277,7 @@ public final class ModelFile implements TensorSource, AutoCloseable {
         arena.close();
     }
 
-    /**
-     * Takes the file's pages out of this process. They stay in the system's cache, and come back when they are read.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Takes the file's pages out of this process. They stay in the system's cache, and come back when they are read. */
     public void releasePages() {
         mapped.forEach(UntouchedMemory::discard);
     }

@@ -7,12 +7,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.stream.IntStream;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.Internal;
 
 /**
  * The data that a model's layers pass on and cache, derived from metadata alone. Everything that a later stage needs
@@ -95,12 +94,7 @@ public record ModelLayout(
                         .toList());
     }
 
-    /**
-     * The layout whose {@link #cache}, given the format's type, has that format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The layout whose {@link #cache}, given the format's type, has that format. */
     public ModelLayout in(CacheFormat format) {
         List<Kept> parts = kept.stream()
                 .map(each -> new Kept(each.name(), format.applyTo(each.part()), each.readers()))

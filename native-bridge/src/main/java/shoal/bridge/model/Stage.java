@@ -6,8 +6,7 @@ import java.nio.ByteOrder;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.model.StageArithmetic;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.NoNumberException;
@@ -15,10 +14,9 @@ import shoal.bridge.kernel.PausedBatch;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.TopLogits;
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.base.Arithmetic;
 
 /**
  * A range of a model's layers, ready to run. {@link shoal.bridge.model.arch.Architectures} opens it, and the tensor
@@ -108,12 +106,7 @@ public final class Stage implements AutoCloseable {
                 StageArithmetic.CPU.withCache(CacheFormat.F32.label()));
     }
 
-    /**
-     * The same, with what the program was compiled for.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same, with what the program was compiled for. */
     public Stage(
             ModelLayout layout,
             LayerRange range,
@@ -199,22 +192,12 @@ public final class Stage implements AutoCloseable {
         return layout;
     }
 
-    /**
-     * That of the model's KV cache, also where these layers keep no keys and values.
-     *
-     * @hidden
-     */
-    @Internal
+    /** That of the model's KV cache, also where these layers keep no keys and values. */
     public CacheFormat cacheFormat() {
         return cacheFormat;
     }
 
-    /**
-     * What decides its bits.
-     *
-     * @hidden
-     */
-    @Internal
+    /** What decides its bits. */
     public Arithmetic arithmetic() {
         return arithmetic;
     }

@@ -1,10 +1,9 @@
 package shoal.bridge.model;
 
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Bounds;
-import shoal.codec.internal.Internal;
 
 /**
  * How a stage is to run.
@@ -29,12 +28,7 @@ public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType
         return new StageSettings(kernels, ModelConfig.MAX_CONTEXT, CacheType.F32);
     }
 
-    /**
-     * With any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** With any format. */
     public static StageSettings of(Kernels kernels, int maxContext, CacheFormat format) {
         if (format != CacheFormat.INT8) {
             return new StageSettings(kernels, maxContext, format.type());
@@ -51,12 +45,7 @@ public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType
         return kernels instanceof KernelsWithInt8Cache(Kernels marked) ? marked : kernels;
     }
 
-    /**
-     * How keys and values are kept.
-     *
-     * @hidden
-     */
-    @Internal
+    /** How keys and values are kept. */
     public CacheFormat cacheFormat() {
         return kernels instanceof KernelsWithInt8Cache ? CacheFormat.INT8 : CacheFormat.of(cacheType);
     }

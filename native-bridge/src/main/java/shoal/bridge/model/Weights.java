@@ -9,7 +9,6 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.ArrivingRows;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PagedWeights;
@@ -24,7 +23,6 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SplitPlanner;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.gguf.TensorPlaces;
-import shoal.codec.internal.Internal;
 
 /** Hands a source's tensors to kernels, each checked by name, shape and type first. */
 public final class Weights {
@@ -50,15 +48,11 @@ public final class Weights {
         this.kernels = kernels;
     }
 
-    /** @hidden */
-    @Internal
     public Weights(TensorSource source, Kernels kernels, Corrections corrections) {
         this(source, kernels);
         this.corrections = corrections;
     }
 
-    /** @hidden */
-    @Internal
     public Corrections corrections() {
         if (corrections == null) {
             corrections = Corrections.of(header());
@@ -119,12 +113,7 @@ public final class Weights {
         return values;
     }
 
-    /**
-     * As {@link #vector}, times a factor.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link #vector}, times a factor. */
     public float[] vectorTimes(String name, int size, float factor) {
         float[] values = new float[size];
         source.whenHere(vectorTensor(name, List.of((long) size)), bytes -> {
@@ -162,12 +151,7 @@ public final class Weights {
         return values;
     }
 
-    /**
-     * As {@link #table}, for one of its rows.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link #table}, for one of its rows. */
     public float[] row(String name, int rows, int columns, int row) {
         TensorInfo tensor = matrixTensor(name, anyShape(name, rows, columns));
         float[] values = new float[columns];

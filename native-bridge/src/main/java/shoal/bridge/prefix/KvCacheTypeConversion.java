@@ -3,11 +3,11 @@ package shoal.bridge.prefix;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.Int8Page;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.Int8Page;
 import shoal.codec.base.MalformedException;
 
 /** Converts pages between cache types, in the layouts that {@link HostSequence} describes. */

@@ -3,7 +3,6 @@ package shoal.bridge.prefix;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.List;
-import shoal.bridge.internal.prefix.KvPageBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;

@@ -9,8 +9,7 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.prefix.KvStagingBuffer;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -19,7 +18,6 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
-import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefillMessage;
 
 /** Prefills a prompt for another machine, and emits each layer's keys and values as soon as that layer is computed. */
@@ -83,12 +81,7 @@ public final class PrefillReader implements AutoCloseable {
         read(tokens, CacheFormat.of(type), blocks);
     }
 
-    /**
-     * The same in any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same in any format. */
     public void read(int[] tokens, CacheFormat type, Consumer<PrefillMessage.Block> blocks) {
         memories.forEach(memory -> type.applyTo(memory.shape()));
         var outlet = new Outlet(type, blocks);

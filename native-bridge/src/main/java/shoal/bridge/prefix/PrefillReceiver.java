@@ -3,15 +3,13 @@ package shoal.bridge.prefix;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.prefix.KvStagingBuffer;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefillMessage;
 
 /** Fills an empty sequence from the blocks of a {@link PrefillReader}, chunk by chunk. It takes them in that order alone. */
@@ -30,12 +28,7 @@ public final class PrefillReceiver {
         return bytes(shape, CacheFormat.of(type), tokens);
     }
 
-    /**
-     * The same in any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same in any format. */
     public static long bytes(CacheShape shape, CacheFormat type, int tokens) {
         CacheShape sent = type.applyTo(shape);
         return Math.ceilDiv(tokens, CacheShape.PAGE_POSITIONS) * sent.pageBytes() + sent.snapshotBytes();
@@ -50,12 +43,7 @@ public final class PrefillReceiver {
         receive(memory, tokens, CacheFormat.of(type), blocks);
     }
 
-    /**
-     * The same in any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same in any format. */
     public static void receive(SequenceMemory memory, int tokens, CacheFormat type, Blocks blocks) throws IOException {
         CacheShape shape = memory.shape();
         try (Arena arena = Arena.ofConfined()) {

@@ -9,9 +9,7 @@ import java.util.List;
 import java.util.function.IntConsumer;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
-import shoal.bridge.internal.prefix.KvStagingBuffer;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -21,7 +19,6 @@ import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.PrefixChoice;
@@ -38,12 +35,7 @@ public final class PrefixStates {
         return CacheFormat.of(type).label();
     }
 
-    /**
-     * What a file holds of each of these layers.
-     *
-     * @hidden
-     */
-    @Internal
+    /** What a file holds of each of these layers. */
     public static List<PrefixHeader.Part> parts(LayerRange layers, CacheShape shape) {
         return shape.parts().stream()
                 .map(part -> new PrefixHeader.Part(

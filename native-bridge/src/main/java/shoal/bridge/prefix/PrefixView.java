@@ -11,13 +11,10 @@ import java.util.Objects;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
-import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefixChain;
 import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
@@ -127,12 +124,7 @@ public final class PrefixView implements AutoCloseable {
         origins.get(part).readPages(firstPage, count, target);
     }
 
-    /**
-     * Fills in those of the pages that the view has.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Fills in those of the pages that the view has. */
     public void read(KeyValuePages pages) throws IOException {
         int count = Math.min(pages.pages(), (positions - pages.first()) / CacheShape.PAGE_POSITIONS);
         for (int part : KvStagingBuffer.pagedParts(pages.shape())) {
@@ -159,12 +151,7 @@ public final class PrefixView implements AutoCloseable {
         return load(shared, _ -> {});
     }
 
-    /**
-     * The same, and it tells each position that is reached.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same, and it tells each position that is reached. */
     public SequenceMemory load(SharedStage shared, IntConsumer progress) throws IOException {
         SequenceMemory memory = shared.inTurn(shared.stage()::openSequence);
         try (Arena arena = Arena.ofShared()) {

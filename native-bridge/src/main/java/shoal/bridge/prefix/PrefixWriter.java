@@ -8,10 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
-import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
-import shoal.bridge.internal.prefix.KvStagingBuffer;
 import shoal.bridge.kernel.CacheShape;
-import shoal.codec.internal.Internal;
 import shoal.codec.prefix.PrefixHeader;
 
 /** Writes a prefix file under a temporary name that only its owner may read. The file appears whole or not at all. */
@@ -44,12 +41,7 @@ public final class PrefixWriter implements AutoCloseable {
         return header;
     }
 
-    /**
-     * Takes the pages of a file that begins at this position.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Takes the pages of a file that begins at this position. */
     public KvPageCopyEndpoints.Writer pagesFrom(int from) {
         return pages -> {
             for (int part : KvStagingBuffer.pagedParts(pages.shape())) {

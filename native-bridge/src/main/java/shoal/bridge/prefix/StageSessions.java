@@ -3,7 +3,6 @@ package shoal.bridge.prefix;
 import java.util.Optional;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.codec.internal.Internal;
 
 /** The sequences of one stage of a pipeline. Its methods block. The last three have defaults only so that older implementations compile. */
 public interface StageSessions {
@@ -29,12 +28,7 @@ public interface StageSessions {
         throw new UnsupportedOperationException("this stage takes no pages");
     }
 
-    /**
-     * Whether it only prefills prompts, so that it may compute within another stage's pages.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether it only prefills prompts, so that it may compute within another stage's pages. */
     default boolean isSection() {
         return false;
     }

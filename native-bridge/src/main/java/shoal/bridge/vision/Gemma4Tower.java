@@ -3,7 +3,7 @@ package shoal.bridge.vision;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ObjIntConsumer;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Chunk;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;

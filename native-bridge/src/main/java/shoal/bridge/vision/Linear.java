@@ -2,7 +2,7 @@ package shoal.bridge.vision;
 
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 import shoal.bridge.kernel.host.HostWeights;
 

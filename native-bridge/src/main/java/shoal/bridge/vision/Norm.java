@@ -1,7 +1,7 @@
 package shoal.bridge.vision;
 
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderRows;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 
 /** Normalises each run of as many values as it has weights: LayerNorm if it has a bias, else RMSNorm. */

@@ -1,7 +1,7 @@
 package shoal.bridge.vision;
 
 import java.util.function.IntUnaryOperator;
-import shoal.bridge.internal.kernel.EncoderDevice;
+import shoal.bridge.kernel.EncoderDevice;
 import shoal.bridge.kernel.host.HostEncoder.Rows;
 
 /** Rotary positions in two dimensions. A head has four quarters: one axis turns two of them against each other, the other axis the others. */

@@ -8,8 +8,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderDevice;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderDevice;
+import shoal.bridge.kernel.EncoderRows;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.StageLostException;
@@ -21,7 +21,6 @@ import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
 
 /**
  * A projector that runs on CPU kernels of its own, or on a device. The caller owns its file, which must outlive it. This class is not
@@ -84,32 +83,17 @@ public final class Projector implements AutoCloseable {
         return config;
     }
 
-    /**
-     * Has a device compute the layers, as long as it can. The vectors then have that device's last digits.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Has a device compute the layers, as long as it can. The vectors then have that device's last digits. */
     public void use(@Nullable EncoderDevice offered) {
         device = embedding instanceof VisionTower ? offered : null;
     }
 
-    /**
-     * Whether the device has computed all that was encoded since {@link #use}.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether the device has computed all that was encoded since {@link #use}. */
     public boolean usesDevice() {
         return device != null;
     }
 
-    /**
-     * The part of the present picture that is encoded, from 0 to 1. Any thread may ask.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The part of the present picture that is encoded, from 0 to 1. Any thread may ask. */
     public double progress() {
         return done;
     }

@@ -2,7 +2,7 @@ package shoal.bridge.vision;
 
 import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderRows;
 
 /** The layers of one kind of projector. Every method works on the patches of whole tokens, and many threads call it at once. */
 interface VisionTower extends PatchEmbedding {

@@ -19,7 +19,6 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.host.HostWeights;

@@ -14,8 +14,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.Int8Page;
 
 /** Attention in integers, on inputs that are hard for it: close to floats, and the same bits however it is computed. */
 @Tag("kernels")

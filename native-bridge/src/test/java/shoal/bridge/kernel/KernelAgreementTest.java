@@ -26,7 +26,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.bridge.kernel.scalar.CodedBlocks;
 import shoal.bridge.kernel.scalar.ScalarOperations;

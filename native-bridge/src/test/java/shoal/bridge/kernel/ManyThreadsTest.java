@@ -8,7 +8,6 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomSource;
 import shoal.bridge.make.Recipe;

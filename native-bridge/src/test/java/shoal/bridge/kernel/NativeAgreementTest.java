@@ -16,7 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.bridge.internal.kernel.CacheFormat;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.ffm.NativeOperations;
 import shoal.bridge.kernel.ffm.NativeProvider;

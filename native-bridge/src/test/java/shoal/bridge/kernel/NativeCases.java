@@ -18,7 +18,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import shoal.bridge.hash.ScalarChunks;
-import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ffm.InstructionSet;
 import shoal.bridge.kernel.ffm.Layout;
 import shoal.bridge.kernel.host.AttentionBlock;

@@ -6,9 +6,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.CacheSetting;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.library.NativeAccess;
+import shoal.bridge.model.CacheSetting;
 import shoal.bridge.model.ModelConfig;
 
 /**

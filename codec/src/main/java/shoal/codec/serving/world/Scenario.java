@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
-import shoal.codec.internal.base.Arithmetic;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.base.Arithmetic;
+import shoal.codec.member.ControlPlane;
 
 /**
  * What one seed draws: the machines, the features and the faults.

@@ -2,7 +2,7 @@ package shoal.codec.serving.world;
 
 import java.util.ArrayList;
 import java.util.List;
-import shoal.codec.internal.serving.RequestQueue;
+import shoal.codec.serving.RequestQueue;
 
 /**
  * Many clients that ask one machine at once, shortly before a fault. Most leave while they wait. On even seeds they pass the real

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.prefix.KvMessage;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.PrefixChoice;

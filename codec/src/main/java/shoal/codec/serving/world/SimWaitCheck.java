@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.residency.Loadable;
+import shoal.codec.residency.RequestStatus;
 
 /** Checks that the reason which one machine gives for a model's wait is true in the simulated world. */
 final class SimWaitCheck {

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.serving.world.Scenario.Kind;
 import shoal.codec.sim.SeedSource;

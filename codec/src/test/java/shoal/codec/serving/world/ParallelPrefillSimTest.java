@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Epoch;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.models.PromptProgress;
 import shoal.codec.serving.Coordinator;
 

@@ -6,8 +6,6 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
-import shoal.bridge.internal.kernel.RelativeAttention;
-import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceMemory;
@@ -15,9 +13,10 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
+import shoal.bridge.kernel.RelativeAttention;
+import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.Internal;
 
 /**
  * Kernels on one device, which this object owns. Weights are uploaded when a stage is compiled, and freed when the last
@@ -98,12 +97,7 @@ public final class DeviceKernels implements Kernels {
         return false;
     }
 
-    /**
-     * A section reads the matrices that are on the device, and writes into its stage's pages.
-     *
-     * @hidden
-     */
-    @Internal
+    /** A section reads the matrices that are on the device, and writes into its stage's pages. */
     @Override
     public boolean sharesMemoryWithSections() {
         return true;
@@ -141,8 +135,6 @@ public final class DeviceKernels implements Kernels {
         return layersThatFit(program, DeviceMemory.NONE, StageNeeds.USUAL);
     }
 
-    /** @hidden */
-    @Internal
     @Override
     public int layersThatFit(StageProgram program, DeviceMemory following, StageNeeds needs) {
         synchronized (device) {

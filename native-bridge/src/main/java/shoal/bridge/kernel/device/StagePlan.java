@@ -8,11 +8,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.OpMatrices;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.OpMatrices;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.StageProgram;
 

@@ -3,13 +3,13 @@ package shoal.bridge.kernel.ffm;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.util.List;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.Int8Page;
-import shoal.bridge.internal.kernel.host.Int8Attention;
+import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostSequence;
+import shoal.bridge.kernel.host.Int8Attention;
 
 /** Attention in C: a block on one thread, or a few long blocks on many. Both give the same bits. */
 final class NativeAttention {

@@ -6,8 +6,8 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ActivationScale;
+import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -20,7 +20,6 @@ import shoal.bridge.kernel.host.HostWeights;
 import shoal.bridge.kernel.host.RecurrenceBlock;
 import shoal.bridge.library.NativeLibrary;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.Internal;
 
 /**
  * Products of matrices, attention, recurrences and element-wise functions in C, with the bits of the plain loops; everything else is
@@ -236,12 +235,7 @@ public final class NativeOperations implements HostOperations {
         attention.attendTogether(blocks, pool);
     }
 
-    /**
-     * In C.
-     *
-     * @hidden
-     */
-    @Internal
+    /** In C. */
     @Override
     public void store(Int8Page.Row row) {
         attention.store(row);

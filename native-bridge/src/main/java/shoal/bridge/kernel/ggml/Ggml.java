@@ -19,9 +19,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.ggml.GgmlVersion;
 import shoal.bridge.library.ProcessEnd;
-import shoal.codec.internal.Internal;
 
 /** A loaded ggml. It stays loaded, because drivers start threads that outlive their back end. This class is thread-safe. */
 public final class Ggml {
@@ -101,12 +99,7 @@ public final class Ggml {
         return new GgmlVersion(version).compareTo(new GgmlVersion(other));
     }
 
-    /**
-     * Whether this process has loaded an installation. The back ends of a second one would bind to its base library.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Whether this process has loaded an installation. The back ends of a second one would bind to its base library. */
     public static boolean isLoaded(GgmlFiles files) {
         return LOADED.containsKey(files.base());
     }

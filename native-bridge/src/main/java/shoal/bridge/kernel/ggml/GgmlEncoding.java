@@ -3,8 +3,8 @@ package shoal.bridge.kernel.ggml;
 import java.lang.foreign.MemorySegment;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderDevice;
-import shoal.bridge.internal.kernel.EncoderRows;
+import shoal.bridge.kernel.EncoderDevice;
+import shoal.bridge.kernel.EncoderRows;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.codec.gguf.GgmlType;
 

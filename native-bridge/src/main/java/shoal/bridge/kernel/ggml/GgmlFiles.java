@@ -19,7 +19,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.ggml.GgmlPackage;
 import shoal.bridge.library.ForeignWriters;
 
 /**

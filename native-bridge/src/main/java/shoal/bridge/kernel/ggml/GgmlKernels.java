@@ -5,17 +5,16 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.EncoderDevice;
-import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.DeviceMemory;
+import shoal.bridge.kernel.EncoderDevice;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageLostException;
+import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.Internal;
 
 /** The kernels of one of ggml's devices. Once it has failed, ggml's CPU back end stands in for it. */
 public final class GgmlKernels implements Kernels {
@@ -116,12 +115,7 @@ public final class GgmlKernels implements Kernels {
         }
     }
 
-    /**
-     * Says that ggml's CPU back end is too slow for experts. Stages are then cut by whole layers, so that it gets nothing.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Says that ggml's CPU back end is too slow for experts. Stages are then cut by whole layers, so that it gets nothing. */
     public void avoidCpuBackEnd() {
         leavesExperts = false;
     }
@@ -198,8 +192,6 @@ public final class GgmlKernels implements Kernels {
         return layersThatFit(program, following, StageNeeds.USUAL);
     }
 
-    /** @hidden */
-    @Internal
     @Override
     public int layersThatFit(StageProgram program, DeviceMemory following, StageNeeds needs) {
         // Beside a card, an integrated GPU is too slow to be given layers for a context that nobody has asked for.
@@ -213,8 +205,6 @@ public final class GgmlKernels implements Kernels {
         return compile(program, StageNeeds.USUAL);
     }
 
-    /** @hidden */
-    @Internal
     @Override
     public GgmlStage compile(StageProgram program, StageNeeds needs) {
         if (!lacks(program).isEmpty()) {
@@ -223,12 +213,7 @@ public final class GgmlKernels implements Kernels {
         return new GgmlStage(this, program, needs);
     }
 
-    /**
-     * Where ggml has only the CPU, Shoal's own kernels encode faster.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Where ggml has only the CPU, Shoal's own kernels encode faster. */
     @Override
     public synchronized @Nullable EncoderDevice encoderDevice() {
         return main == host || closed

@@ -11,7 +11,6 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CompiledStage;
@@ -19,6 +18,7 @@ import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.NoNumberException;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageBatch;
+import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.device.DeviceException;
 

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DryRun;
@@ -25,7 +25,6 @@ import shoal.codec.group.Deal;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.Serves;
-import shoal.codec.internal.Internal;
 
 /**
  * Runs a stage's batches together with the helpers on a mesh. The stage keeps all rows and the whole cache, so it stands by for every helper,
@@ -164,12 +163,7 @@ public final class GroupLeader implements AutoCloseable {
         return schedule;
     }
 
-    /**
-     * The format of the helpers' caches too.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The format of the helpers' caches too. */
     public CacheFormat cacheFormat() {
         return CacheFormat.of(stage.cache().shape());
     }

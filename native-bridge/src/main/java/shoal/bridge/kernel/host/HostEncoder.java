@@ -11,7 +11,6 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.SumOrder;
-import shoal.codec.internal.Internal;
 
 /**
  * Products and full attention for an encoder over thousands of rows. Each thread takes a chunk of rows through a whole
@@ -112,12 +111,7 @@ public final class HostEncoder {
             return copy;
         }
 
-        /**
-         * So many rows of this width, and of any content.
-         *
-         * @hidden
-         */
-        @Internal
+        /** So many rows of this width, and of any content. */
         public Rows fresh(int rows) {
             return scratch.take(rows, width());
         }

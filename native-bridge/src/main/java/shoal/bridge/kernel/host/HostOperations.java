@@ -2,12 +2,11 @@ package shoal.bridge.kernel.host;
 
 import java.util.List;
 import java.util.Set;
-import shoal.bridge.internal.kernel.Int8Page;
 import shoal.bridge.kernel.ActivationScale;
+import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.group.Packing;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.internal.Internal;
 
 /**
  * The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all
@@ -66,12 +65,7 @@ public interface HostOperations {
      */
     void attend(AttentionBlock block);
 
-    /**
-     * Stores one position's keys and values of some heads in a page of an int8 cache.
-     *
-     * @hidden
-     */
-    @Internal
+    /** Stores one position's keys and values of some heads in a page of an int8 cache. */
     default void store(Int8Page.Row row) {
         Int8Page.store(row);
     }

@@ -4,16 +4,15 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.stream.IntStream;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.Int8Page;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
+import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.PagedSequence;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
 
 /**
  * Keys and values in pages of {@link #PAGE_POSITIONS} positions outside the heap, taken as positions come from the stage's
@@ -59,12 +58,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         offsets = cache.offsets();
     }
 
-    /**
-     * A page holds layer after layer, so only the offsets change.
-     *
-     * @hidden
-     */
-    @Internal
+    /** A page holds layer after layer, so only the offsets change. */
     @Override
     protected boolean addressPagesAs(PagedSequence<?> other, int firstPart) {
         if (!(other instanceof HostSequence host)) {
@@ -111,12 +105,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         return addresses(shape.part(part).pool(), page -> page.memory().address());
     }
 
-    /**
-     * How the pages hold keys and values.
-     *
-     * @hidden
-     */
-    @Internal
+    /** How the pages hold keys and values. */
     public CacheFormat format() {
         return format;
     }

@@ -1,10 +1,10 @@
 package shoal.bridge.kernel.host;
 
-import shoal.bridge.internal.kernel.RelativeAttention;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
+import shoal.bridge.kernel.RelativeAttention;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.Threads;
 

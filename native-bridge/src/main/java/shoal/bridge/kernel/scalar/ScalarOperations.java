@@ -5,9 +5,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.host.Int8Attention;
-import shoal.bridge.internal.kernel.host.LevelProducts;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
@@ -16,6 +14,8 @@ import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.kernel.host.HostWeights;
+import shoal.bridge.kernel.host.Int8Attention;
+import shoal.bridge.kernel.host.LevelProducts;
 import shoal.codec.gguf.GgmlType;
 
 /** Every operation as its formula says; other CPU kernels fall back on it for what they have no faster loop for. */

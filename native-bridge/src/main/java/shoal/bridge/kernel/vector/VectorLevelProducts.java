@@ -8,10 +8,10 @@ import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.IntVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.internal.kernel.host.LevelProducts;
-import shoal.bridge.internal.kernel.host.PowerOfTwo;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.host.LevelProducts;
+import shoal.bridge.kernel.host.PowerOfTwo;
 
 /** The inner loops of attention over an int8 cache. */
 final class VectorLevelProducts implements LevelProducts {

@@ -3,31 +3,30 @@ package shoal.bridge.model.arch;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
-import shoal.bridge.internal.kernel.StageNeeds;
-import shoal.bridge.internal.model.CacheSetting;
-import shoal.bridge.internal.model.Corrections;
-import shoal.bridge.internal.model.StageArithmetic;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
+import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Architecture;
+import shoal.bridge.model.CacheSetting;
+import shoal.bridge.model.Corrections;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.Pooling;
 import shoal.bridge.model.Stage;
+import shoal.bridge.model.StageArithmetic;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.Weights;
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorPlaces;
-import shoal.codec.internal.Internal;
-import shoal.codec.internal.base.Arithmetic;
 
 /** Finds the architecture of a file, and opens its layers as a {@link Stage}. */
 public final class Architectures {
@@ -92,23 +91,13 @@ public final class Architectures {
         return memory(header, range, CacheFormat.of(cacheType));
     }
 
-    /**
-     * The same for any format.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The same for any format. */
     public static StageMemory memory(Gguf header, LayerRange range, CacheFormat wanted) {
         CacheFormat format = cacheFormat(header, wanted);
         return StageMemory.of(header, layout(header).in(format), range, format.type());
     }
 
-    /**
-     * As {@link CacheSetting#prefersInt8}. Embeddings are stored and compared later, so their models keep their bits.
-     *
-     * @hidden
-     */
-    @Internal
+    /** As {@link CacheSetting#prefersInt8}. Embeddings are stored and compared later, so their models keep their bits. */
     public static boolean prefersInt8(Gguf header) {
         return pooling(header) == null && CacheSetting.prefersInt8(LayerWeights.kind(header), layout(header));
     }
@@ -149,8 +138,6 @@ public final class Architectures {
         return open(source, range, settings, Corrections.of(source.header()));
     }
 
-    /** @hidden */
-    @Internal
     public static Stage open(TensorSource source, LayerRange range, StageSettings settings, Corrections corrections) {
         Gguf header = source.header();
         Architecture architecture = of(header);

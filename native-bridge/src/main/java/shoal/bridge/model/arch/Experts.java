@@ -1,13 +1,13 @@
 package shoal.bridge.model.arch;
 
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
+import shoal.bridge.model.Corrections;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.codec.base.LayerRange;

@@ -17,7 +17,7 @@ import shoal.bridge.model.Weights;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.internal.gguf.LayerLoop;
+import shoal.codec.gguf.LayerLoop;
 
 /**
  * Inkling 2, text. Each block reads an {@link AttentionResiduals attention over the earlier layers' sums}, and its result passes a short

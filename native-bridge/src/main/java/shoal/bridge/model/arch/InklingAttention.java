@@ -2,10 +2,10 @@ package shoal.bridge.model.arch;
 
 import java.util.Arrays;
 import java.util.List;
-import shoal.bridge.internal.kernel.RelativeAttention;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RelativeAttention;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.model.MetadataKeys;

@@ -6,7 +6,7 @@ import java.util.stream.IntStream;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
-import shoal.codec.internal.gguf.LayerLoop;
+import shoal.codec.gguf.LayerLoop;
 
 /** Begins each later pass of Inkling's loop anew, and gates what its layers read by messages: means of the sums of the pass before. */
 final class LoopMessages {

@@ -2,8 +2,8 @@ package shoal.bridge.model.arch;
 
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.Corrections;
 import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.model.Corrections;
 import shoal.bridge.model.MetadataKeys;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Weights;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.text.ThinkingBudget;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.Tokenizer;
 
 /** Follows a reply's tokens, and says which one must come next, or must not, so that it keeps a {@link ThinkingBudget}. */

@@ -17,7 +17,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.internal.kernel.StageNeeds;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
@@ -29,6 +28,7 @@ import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
+import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 

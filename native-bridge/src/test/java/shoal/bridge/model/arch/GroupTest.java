@@ -34,7 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.Publishers;
 import shoal.bridge.SharedData;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -58,10 +58,10 @@ import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.group.Deal;
 import shoal.codec.group.Serves;
-import shoal.codec.internal.gguf.LayerLoop;
 
 /** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.Publishers;
 import shoal.bridge.SharedData;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
@@ -25,9 +25,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
+import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.SplitPlanner;
-import shoal.codec.internal.gguf.LayerLoop;
 import tools.jackson.databind.JsonNode;
 
 /** The families that have no recipe, with the tiny models of {@code publishers}. {@code PublishersIT} holds their results to transformers'. */

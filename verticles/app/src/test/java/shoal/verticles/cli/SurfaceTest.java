@@ -8,14 +8,10 @@ import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
@@ -33,12 +29,11 @@ import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Compares what scripts, profiles, clients and peers rely on with the lists in {@code src/test/resources/surface}. With the environment
- * variable {@code SHOAL_RECORD=1} it adds what is new to them. It never removes a line, and never adds to the classes.
+ * variable {@code SHOAL_RECORD=1} it adds what is new to them. It never removes a line.
  */
 class SurfaceTest {
     private static final Path REPOSITORY = Path.of(System.getProperty("shoal.repository"));
     private static final String LISTS = "verticles/app/src/test/resources/surface/";
-    private static final List<String> CLOSED_MODULES = List.of("codec", "native-bridge");
 
     @Test
     void commandsAndOptions() throws IOException {
@@ -71,58 +66,6 @@ class SurfaceTest {
     @Test
     void ordersAndReplies() throws IOException {
         compare("orders.txt", Stream.concat(orders("user", Order.class), orders("member", MemberOrder.class)));
-    }
-
-    @Test
-    void releasedClassesNeitherGrowNorShrink() throws IOException {
-        Set<String> released = offers(Files.readAllLines(REPOSITORY.resolve(LISTS + "classes.txt")).stream());
-        Set<String> today = offers(types(CLOSED_MODULES).map(ReleasedTypes::describe));
-        assertEquals(
-                Set.of(),
-                without(today, released),
-                "These would be released. Move a new type to an internal package, and mark a new member @Internal."
-                        + " A released type takes no new component, case or abstract method (CONTRIBUTING.md).");
-        assertEquals(Set.of(), without(released, today), "These were released, and are gone or internal. Keep them.");
-    }
-
-    @Test
-    void noReleasedSignatureNamesAnInternalType() throws IOException {
-        Stream<Class<?>> all = Stream.concat(types(CLOSED_MODULES), types(List.of("verticles/library")));
-        assertEquals(List.of(), all.flatMap(ReleasedTypes::leaks).toList());
-    }
-
-    /** Javadoc can leave out a member by a tag, but not by an annotation. */
-    @Test
-    void internalMembersAreHiddenFromJavadoc() throws IOException {
-        Pattern mark = Pattern.compile("(@hidden\\s+\\*/[^;{]*?)?@(shoal\\.codec\\.internal\\.)?Internal\\s");
-        var shown = new ArrayList<Path>();
-        for (String module : CLOSED_MODULES) {
-            try (Stream<Path> files = Files.walk(REPOSITORY.resolve(module + "/src/main/java"))) {
-                for (Path file :
-                        files.filter(each -> each.toString().endsWith(".java")).toList()) {
-                    if (mark.matcher(Files.readString(file)).results().anyMatch(each -> each.group(1) == null)) {
-                        shown.add(file.getFileName());
-                    }
-                }
-            }
-        }
-        assertEquals(List.of(), shown, "End the Javadoc of each @Internal member with a line @hidden.");
-    }
-
-    private static Stream<Class<?>> types(List<String> modules) throws IOException {
-        var types = new ArrayList<Class<?>>();
-        for (String module : modules) {
-            types.addAll(ReleasedTypes.of(REPOSITORY.resolve(module)));
-        }
-        return types.stream();
-    }
-
-    /** Splits the types' descriptions, so that a failure names only the member that differs. */
-    private static Set<String> offers(Stream<String> types) {
-        return types.map(line -> line.split(" "))
-                .flatMap(words -> Stream.concat(
-                        Stream.of(words[0]), Stream.of(words).skip(1).map(word -> words[0] + " " + word)))
-                .collect(Collectors.toSet());
     }
 
     private static Stream<String> orders(String sender, Class<?> family) throws IOException {

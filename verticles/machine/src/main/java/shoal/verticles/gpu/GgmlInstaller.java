@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import shoal.bridge.internal.kernel.ggml.GgmlPackage;
+import shoal.bridge.kernel.ggml.GgmlPackage;
 import shoal.verticles.environment.Environment;
 
 /** Runs the package manager that has ggml for this system. It blocks. */

@@ -5,11 +5,11 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.gpu.GgmlProvider;
-import shoal.bridge.internal.kernel.ggml.GpuHardware;
-import shoal.bridge.internal.kernel.ggml.OutdatedGgml;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.ggml.GgmlFiles;
+import shoal.bridge.kernel.ggml.GpuHardware;
+import shoal.bridge.kernel.ggml.OutdatedGgml;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.Variable;
 

@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.library.KernelFiles;
+import shoal.bridge.library.KernelFiles;
 import shoal.bridge.library.NativeLibrary;
 import shoal.verticles.order.Reply;
 import shoal.verticles.progress.Progress;

@@ -24,7 +24,7 @@ import java.util.jar.JarFile;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.library.KernelFiles;
+import shoal.bridge.library.KernelFiles;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.OwnProgram;
 

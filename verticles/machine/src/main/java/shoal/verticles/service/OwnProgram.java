@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
-import shoal.bridge.internal.library.BesideJar;
+import shoal.bridge.library.BesideJar;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 

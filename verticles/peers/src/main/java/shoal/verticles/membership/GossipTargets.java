@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.verticles.peer.PeerConnection;

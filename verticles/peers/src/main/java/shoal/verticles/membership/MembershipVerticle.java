@@ -22,7 +22,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.dht.DhtKeys;
-import shoal.codec.internal.member.ControlPlane;
+import shoal.codec.member.ControlPlane;
 import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;

@@ -14,10 +14,10 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.command.Command;
-import shoal.codec.internal.prefix.KvBackupQueue;
-import shoal.codec.internal.prefix.KvMessage;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.pipeline.StageLedger;
+import shoal.codec.prefix.KvBackupQueue;
+import shoal.codec.prefix.KvMessage;
 import shoal.codec.wire.Frame;
 
 /** Makes the frames of a stage's KV backups, as its {@link KvBackupQueue} decides. On the computing thread alone. */

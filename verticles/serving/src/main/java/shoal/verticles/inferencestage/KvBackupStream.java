@@ -6,7 +6,7 @@ import io.vertx.core.Vertx;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.prefix.KvMessage;
 import shoal.codec.swarm.PacedFrames;
 import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;

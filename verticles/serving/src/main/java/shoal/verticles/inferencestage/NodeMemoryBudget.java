@@ -7,7 +7,7 @@ import java.util.Objects;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.models.DiskMessage;
+import shoal.codec.models.DiskMessage;
 import shoal.codec.models.DiskReport;
 import shoal.verticles.membership.ModelListRecord;
 

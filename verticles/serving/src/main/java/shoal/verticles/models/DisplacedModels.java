@@ -5,7 +5,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.models.CopyPlan;
+import shoal.codec.models.CopyPlan;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;

@@ -12,7 +12,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerBytes;
-import shoal.codec.internal.gguf.LayerLoop;
+import shoal.codec.gguf.LayerLoop;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import shoal.codec.internal.models.CopyPlan;
+import shoal.codec.models.CopyPlan;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.hub.RemoteGgufReader;
 

@@ -10,15 +10,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.member.ControlPlane;
-import shoal.codec.internal.models.CopyPlan;
-import shoal.codec.internal.models.DiskMessage;
-import shoal.codec.internal.models.DiskMessage.AskSurvey;
-import shoal.codec.internal.models.DiskMessage.Row;
-import shoal.codec.internal.models.DiskMessage.SharedSurvey;
-import shoal.codec.internal.models.MemberDisk;
-import shoal.codec.internal.models.MirrorController;
+import shoal.codec.member.ControlPlane;
+import shoal.codec.models.CopyPlan;
+import shoal.codec.models.DiskMessage;
+import shoal.codec.models.DiskMessage.AskSurvey;
+import shoal.codec.models.DiskMessage.Row;
+import shoal.codec.models.DiskMessage.SharedSurvey;
 import shoal.codec.models.DiskReport;
+import shoal.codec.models.MemberDisk;
+import shoal.codec.models.MirrorController;
 import shoal.codec.models.ModelList;
 
 /**

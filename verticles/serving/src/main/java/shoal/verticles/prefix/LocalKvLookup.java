@@ -6,13 +6,13 @@ import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.prefix.KvPageCopyEndpoints;
-import shoal.bridge.internal.prefix.SpareKvBackups;
 import shoal.bridge.kernel.KeyValuePages;
+import shoal.bridge.prefix.KvPageCopyEndpoints;
+import shoal.bridge.prefix.SpareKvBackups;
 import shoal.codec.base.LayerRange;
-import shoal.codec.internal.prefix.KvBackupIndex;
-import shoal.codec.internal.prefix.KvMessage;
-import shoal.codec.internal.prefix.KvTransferPlanner;
+import shoal.codec.prefix.KvBackupIndex;
+import shoal.codec.prefix.KvMessage;
+import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.StateKind;
 

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.PrefillReader;
 import shoal.bridge.prefix.WholeModel;

@@ -1,6 +1,6 @@
 package shoal.verticles.inferencestage;
 
-import shoal.bridge.internal.prefix.SpareKvBackups;
+import shoal.bridge.prefix.SpareKvBackups;
 
 /** Gives the tests of other packages a spare's real store. */
 public final class EmptyBackups {

@@ -39,9 +39,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.prefix.KvBackupIndex;
-import shoal.codec.internal.prefix.KvBackupSource;
-import shoal.codec.internal.prefix.KvMessage;
+import shoal.codec.prefix.KvBackupIndex;
+import shoal.codec.prefix.KvBackupSource;
+import shoal.codec.prefix.KvMessage;
 import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
 

@@ -16,7 +16,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
 
 /**
  * A JSON schema as a grammar of texts that are valid under it (draft 2020-12, and what draft 7 calls otherwise). A
@@ -56,12 +55,7 @@ public final class JsonSchemaGrammar {
         return made.rules.gbnf(made.visit(SchemaDocument.read(schema)));
     }
 
-    /**
-     * What the schema asks for and its grammar does not enforce, each as a clause such as "format 'uri' is not enforced".
-     *
-     * @hidden
-     */
-    @Internal
+    /** What the schema asks for and its grammar does not enforce, each as a clause such as "format 'uri' is not enforced". */
     public static Set<String> notEnforced(@Nullable Object schema) {
         var made = new JsonSchemaGrammar(new SchemaRules(), _ -> {});
         var keywords = new LooseKeywords();

@@ -13,15 +13,14 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.PictureMarks;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
-import shoal.codec.internal.Internal;
 
 /**
  * One model's chat format: the prompt of a conversation with tools, the grammar that a request calls for, and the
@@ -183,12 +182,7 @@ public final class ChatFormat {
                 .gbnf(start(dialect.form, prompt, from));
     }
 
-    /**
-     * The grammar with the budget for thinking that the variables set. It stays as it is if they set none, or if the reply has no thought.
-     *
-     * @hidden
-     */
-    @Internal
+    /** The grammar with the budget for thinking that the variables set. It stays as it is if they set none, or if the reply has no thought. */
     public String limitThinking(
             String grammar,
             List<Integer> prompt,

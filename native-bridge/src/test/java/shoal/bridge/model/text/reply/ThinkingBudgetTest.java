@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.bridge.internal.model.text.ThinkingBudget;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.sampling.TokenHistory;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 

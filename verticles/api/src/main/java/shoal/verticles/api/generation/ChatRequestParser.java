@@ -12,7 +12,7 @@ import java.util.OptionalInt;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.text.ThinkingBudget;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.Documents;
 import shoal.verticles.api.http.ApiException;

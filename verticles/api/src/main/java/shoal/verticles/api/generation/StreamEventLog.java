@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.internal.residency.RequestStatus;
+import shoal.codec.residency.RequestStatus;
 import shoal.verticles.api.http.RequestStatusJson;
 import shoal.verticles.api.routing.DetachedClient;
 import tools.jackson.databind.node.ObjectNode;

@@ -15,9 +15,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerCopyEffect;
-import shoal.codec.internal.kept.AnswerCopyInput;
-import shoal.codec.internal.kept.AnswerReplicationReply;
+import shoal.codec.kept.AnswerCopyEffect;
+import shoal.codec.kept.AnswerCopyInput;
+import shoal.codec.kept.AnswerReplicationReply;
 import shoal.verticles.driver.EffectLoop;
 import shoal.verticles.driver.StateMachineDriver;
 

@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.kept.AnswerRequestContext;
+import shoal.codec.kept.AnswerRequestContext;
 import shoal.codec.member.Member;
 import shoal.codec.people.Person;
 import shoal.codec.serving.Users;

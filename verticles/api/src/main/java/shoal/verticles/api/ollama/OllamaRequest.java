@@ -10,7 +10,7 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import shoal.bridge.internal.model.text.ThinkingBudget;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.verticles.api.generation.ChatBodyBuilder;
 import shoal.verticles.api.generation.ChatMessageNormalizer;
 import shoal.verticles.api.generation.ContentPartParser;

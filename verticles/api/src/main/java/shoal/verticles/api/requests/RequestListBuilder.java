@@ -11,11 +11,11 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
-import shoal.codec.internal.residency.RequestStatus;
 import shoal.codec.member.MachineNames;
 import shoal.codec.people.People;
 import shoal.codec.people.Person;
 import shoal.codec.residency.ModelState;
+import shoal.codec.residency.RequestStatus;
 import shoal.codec.residency.SwarmPicture;
 import shoal.verticles.order.RequestList;
 

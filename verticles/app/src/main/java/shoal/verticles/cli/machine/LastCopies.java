@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import shoal.codec.base.Hash256;
-import shoal.codec.internal.models.CopyPlan;
+import shoal.codec.models.CopyPlan;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.verticles.environment.Environment;

@@ -14,7 +14,7 @@ import picocli.CommandLine.IParameterPreprocessor;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import shoal.bridge.internal.model.text.ThinkingBudget;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Suggestion;

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.internal.model.CacheSetting;
+import shoal.bridge.model.CacheSetting;
 import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.arch.Architectures;

@@ -12,7 +12,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import shoal.bridge.internal.model.CacheSetting;
+import shoal.bridge.model.CacheSetting;
 import shoal.bridge.model.ModelConfig;
 import shoal.verticles.cli.files.FoundModel;
 import shoal.verticles.cli.files.Models;

@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.Perplexity;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.generate.PromptSource;
-import shoal.bridge.internal.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Endpoint;

@@ -50,8 +50,8 @@ record TensorParallelPlanInputs(
      * @param paces as {@link shoal.codec.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
      * @param older nodes that would compute every step together, whatever they are told
-     * @param speeds as {@link shoal.codec.internal.pipeline.NodeSpeeds#lone}
-     * @param promptSpeedup as {@link shoal.codec.internal.pipeline.NodeSpeeds#promptSpeedup}
+     * @param speeds as {@link shoal.codec.pipeline.NodeSpeeds#lone}
+     * @param promptSpeedup as {@link shoal.codec.pipeline.NodeSpeeds#promptSpeedup}
      */
     record Lessons(
             Map<NodeId, String> busy,

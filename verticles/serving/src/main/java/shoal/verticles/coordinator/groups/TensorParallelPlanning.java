@@ -27,9 +27,9 @@ import shoal.codec.group.GroupPlan;
 import shoal.codec.group.GroupPlan.Crew;
 import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
-import shoal.codec.internal.pipeline.NodeSpeeds;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.serving.Pipeline;
 import shoal.verticles.config.Profile;
@@ -72,7 +72,7 @@ public final class TensorParallelPlanning {
 
     /**
      * @param answering whether the model has requests; no link's rate is measured then
-     * @param occupation as {@link shoal.codec.internal.placement.PlacementReconciler#occupation}
+     * @param occupation as {@link shoal.codec.pipeline.PlacementReconciler#occupation}
      */
     public TensorParallelPlanning(
             PeerNetwork endpoint,

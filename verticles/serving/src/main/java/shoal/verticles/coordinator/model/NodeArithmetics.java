@@ -11,12 +11,12 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.internal.model.CacheSetting;
-import shoal.bridge.internal.model.StageArithmetic;
+import shoal.bridge.model.CacheSetting;
+import shoal.bridge.model.StageArithmetic;
+import shoal.codec.base.Arithmetic;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
-import shoal.codec.internal.base.Arithmetic;
 
 /**
  * The {@link Arithmetic} with which each node would compute one model, by its reports. A stage names its own only when it takes a task, and

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.internal.model.text.ThinkingBudget;
+import shoal.bridge.model.text.ThinkingBudget;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.Abilities;

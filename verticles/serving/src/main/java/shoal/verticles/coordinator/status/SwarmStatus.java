@@ -17,7 +17,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
-import shoal.codec.internal.pipeline.NodeSpeeds;
+import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Pipeline;

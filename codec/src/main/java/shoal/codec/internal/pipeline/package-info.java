@@ -1,5 +1,0 @@
-/** The decisions about scheduling that are not released. */
-@NullMarked
-package shoal.codec.internal.pipeline;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The decisions about requests that are not released. */
-@NullMarked
-package shoal.codec.internal.serving;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,67 @@
+package shoal.codec.residency;
+
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import shoal.codec.models.ModelFacts;
+import shoal.codec.models.SwarmModel;
+
+/**
+ * Chooses the one file under which all names of the same weights and adapters are loaded. Their system prompts, parameters, templates and
+ * projectors travel with each job, so they share a coordinator, a batch and a prefix cache.
+ *
+ * <p>A model of {@code up} is always loaded under its own file, since it is loaded unasked.
+ */
+public final class SharedWeights {
+    /** All machines choose alike, and removing a copy changes nothing. */
+    private static final Comparator<SwarmModel> HOST_FIRST = Comparator.comparing((SwarmModel model) -> !model.kept())
+            .thenComparing(model -> model.kept() ? Instant.EPOCH : model.modified())
+            .thenComparing(SwarmModel::file);
+
+    private SharedWeights() {}
+
+    /** The files whose coordinator could answer for a model, its own among them. The one to load comes first. */
+    public static List<String> hosts(Inventory inventory, String file) {
+        SwarmModel model = inventory.model(file).orElse(null);
+        if (model == null || model.kept() || digest(model).isEmpty()) {
+            return List.of(file);
+        }
+        return inventory.models().stream()
+                .filter(other -> digest(other).equals(digest(model)))
+                .sorted(HOST_FIRST)
+                .map(SwarmModel::servedFile)
+                .toList();
+    }
+
+    /** The file that a request for a model waits for, and whose coordinator gets it. */
+    public static String servedAs(SwarmPicture swarm, String file) {
+        List<String> hosts = hosts(swarm.inventory(), file);
+        return staying(swarm, hosts).orElse(hosts.getFirst());
+    }
+
+    /** As {@link SwarmPicture#loadedAs}. */
+    public static String loadedAs(SwarmPicture swarm, String file) {
+        List<String> hosts = hosts(swarm.inventory(), file);
+        return staying(swarm, hosts)
+                .or(() -> swarm.loads().stream()
+                        .map(ModelState::file)
+                        .filter(hosts::contains)
+                        .findFirst())
+                .orElse(file);
+    }
+
+    /** An older machine has each name loaded under its own file. That load serves too, or the two would take turns. */
+    private static Optional<String> staying(SwarmPicture swarm, List<String> hosts) {
+        return hosts.stream()
+                .filter(host -> swarm.loads().stream()
+                        .anyMatch(load -> load.file().equals(host)
+                                && (load.phase() == ModelState.Phase.LOADING
+                                        || load.phase() == ModelState.Phase.LOADED)))
+                .findFirst();
+    }
+
+    private static String digest(SwarmModel model) {
+        return model.facts() instanceof ModelFacts facts ? facts.digest() : "";
+    }
+}

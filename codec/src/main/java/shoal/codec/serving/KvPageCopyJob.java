@@ -1,0 +1,128 @@
+package shoal.codec.serving;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import shoal.codec.base.LayerRange;
+import shoal.codec.base.NodeId;
+import shoal.codec.prefix.KvBackupIndex;
+import shoal.codec.prefix.KvBackupSource;
+import shoal.codec.prefix.KvMessage;
+import shoal.codec.prefix.PageMessage;
+import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.wire.Frame;
+
+/** Copies pages between running stages: each source offers its layers, and each target takes and appends them. */
+final class KvPageCopyJob {
+    private final KvTransferScheduler transfers;
+    private final PrefixMessage.@Nullable Subject subject;
+    private final EngineEffect.CopyPages wish;
+    private final Consumer<EngineInput.PagesCopied> done;
+    private final PageMessage.Span span;
+    private final Map<NodeId, Double> rates = new LinkedHashMap<>();
+    private int appended;
+    private boolean isOver;
+
+    /** @param subject by which a target finds the pages on its own node; null lets all travel */
+    KvPageCopyJob(
+            KvTransferScheduler transfers,
+            EngineEffect.CopyPages wish,
+            PrefixMessage.@Nullable Subject subject,
+            Consumer<EngineInput.PagesCopied> done) {
+        this.transfers = transfers;
+        this.subject = subject;
+        this.wish = wish;
+        this.done = done;
+        span = new PageMessage.Span(wish.from(), wish.to(), wish.snapshots());
+    }
+
+    /** @param tickets gives numbers that no peer can guess */
+    void start(LongSupplier tickets) {
+        for (EngineEffect.StageSession target : wish.targets()) {
+            var sources = new LinkedHashMap<EngineEffect.StageSession, PageMessage.Source>();
+            for (EngineEffect.StageSession source : wish.sources()) {
+                if (source.sharedWith(target) instanceof LayerRange layers) {
+                    sources.put(source, new PageMessage.Source(source.node(), layers, tickets.getAsLong()));
+                }
+            }
+            Runnable offered = PendingKvRequests.afterAll(sources.size(), () -> append(target, sources));
+            sources.forEach((stage, source) -> ask(
+                    stage,
+                    new PageMessage.Offer(
+                                    place(stage),
+                                    span,
+                                    source.layers(),
+                                    source.ticket(),
+                                    target.node().id())
+                            .toFrame(),
+                    _ -> offered.run()));
+        }
+    }
+
+    private Frame.Prefix question(PageMessage.Append append, NodeId target, Set<EngineEffect.StageSession> sources) {
+        if (subject == null
+                || !transfers.network.isRecent(target)
+                || !sources.stream()
+                        .allMatch(source ->
+                                transfers.network.isRecent(source.node().id()))) {
+            return append.toFrame();
+        }
+        return new KvMessage.Seed(
+                        subject,
+                        sources.stream()
+                                .map(source -> new KvBackupIndex.Key(
+                                        new KvBackupSource(
+                                                source.pipeline(),
+                                                source.layers(),
+                                                source.node().id()),
+                                        source.session()))
+                                .toList(),
+                        append)
+                .toFrame();
+    }
+
+    private void append(EngineEffect.StageSession target, Map<EngineEffect.StageSession, PageMessage.Source> offers) {
+        List<PageMessage.Source> sources = List.copyOf(offers.values());
+        var append = new PageMessage.Append(place(target), span, sources);
+        ask(target, question(append, target.node().id(), offers.keySet()), measured -> {
+            for (int i = 0; i < Math.min(sources.size(), measured.size()); i++) {
+                if (measured.get(i) > 0) {
+                    rates.put(
+                            (wish.goesToSections()
+                                            ? target.node()
+                                            : sources.get(i).node())
+                                    .id(),
+                            (double) measured.get(i));
+                }
+            }
+            if (++appended == wish.targets().size()) {
+                end("");
+            }
+        });
+    }
+
+    private static PrefixMessage.Place place(EngineEffect.StageSession stage) {
+        return new PrefixMessage.Place(stage.pipeline(), stage.stage(), stage.session());
+    }
+
+    private void ask(EngineEffect.StageSession stage, Frame.Prefix question, Consumer<List<Long>> then) {
+        transfers.questions.ask(stage.node().id(), "", question, frame -> {
+            if (PendingKvRequests.read(frame, PageMessage::of) instanceof PageMessage.Done answer) {
+                then.accept(answer.bytesPerSecond());
+            } else {
+                end("pages were not copied: " + PendingKvRequests.whyNot(frame));
+            }
+        });
+    }
+
+    private void end(String failure) {
+        if (!isOver) {
+            isOver = true;
+            done.accept(new EngineInput.PagesCopied(wish, rates, failure));
+        }
+    }
+}

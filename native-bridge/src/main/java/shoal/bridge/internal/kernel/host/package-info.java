@@ -1,5 +1,0 @@
-/** Attention in integers. */
-@NullMarked
-package shoal.bridge.internal.kernel.host;
-
-import org.jspecify.annotations.NullMarked;
