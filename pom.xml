@@ -7,7 +7,7 @@
 
   <groupId>io.github.shoal-llm</groupId>
   <artifactId>shoal</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <packaging>pom</packaging>
   <name>Shoal</name>
   <description>Ordinary machines share a language model</description>

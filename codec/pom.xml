@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.github.shoal-llm</groupId>
     <artifactId>shoal</artifactId>
-    <version>0.7.0</version>
+    <version>0.8.0</version>
   </parent>
   <artifactId>shoal-codec</artifactId>
   <name>Shoal codec</name>

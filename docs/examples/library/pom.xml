@@ -19,7 +19,7 @@
     <dependency>
       <groupId>io.github.shoal-llm</groupId>
       <artifactId>shoal-library</artifactId>
-      <version>0.7.0</version>
+      <version>0.8.0</version>
     </dependency>
   </dependencies>
 
