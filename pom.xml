@@ -93,7 +93,6 @@
     <errorprone.version>2.54.0</errorprone.version>
     <pitest.version>1.31.0</pitest.version>
     <pitest-junit5.version>1.2.3</pitest-junit5.version>
-    <japicmp.version>1.1.0</japicmp.version>
     <nullaway.version>0.14.4</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <maven-antrun-plugin.version>3.2.0</maven-antrun-plugin.version>
@@ -125,9 +124,6 @@
 
     <!-- The JIT compilers' flags for unit tests. .ci/suite.sh chooses them for each lane. -->
     <shoal.test.jit>-XX:TieredStopAtLevel=4</shoal.test.jit>
-
-    <!-- The modules whose public classes must stay compatible turn this off. -->
-    <japicmp.skip>true</japicmp.skip>
 
     <!-- Only the library and its adapters document every parameter. -->
     <shoal.doclint>none</shoal.doclint>
@@ -708,120 +704,6 @@
         </plugins>
       </build>
     </profile>
-    <!-- The group was "shoal" once. Installing a module that had it leaves a pom there that leads to today's coordinates. -->
-    <profile>
-      <id>relocation</id>
-      <activation>
-        <file>
-          <exists>${basedir}/src/relocation/pom.xml</exists>
-        </file>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-install-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>relocation</id>
-                <goals>
-                  <goal>install-file</goal>
-                </goals>
-                <phase>install</phase>
-                <configuration>
-                  <file>${project.build.directory}/relocation/pom.xml</file>
-                  <pomFile>${project.build.directory}/relocation/pom.xml</pomFile>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <artifactId>maven-resources-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>relocation</id>
-                <goals>
-                  <goal>copy-resources</goal>
-                </goals>
-                <phase>verify</phase>
-                <configuration>
-                  <outputDirectory>${project.build.directory}/relocation</outputDirectory>
-                  <resources>
-                    <resource>
-                      <directory>src/relocation</directory>
-                      <filtering>true</filtering>
-                    </resource>
-                  </resources>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <!-- With -Dshoal.released=FOLDER, "verify" fails if a program that was written for the jars there would break. See .ci/classes.sh. -->
-    <profile>
-      <id>compatibility</id>
-      <activation>
-        <property>
-          <name>shoal.released</name>
-        </property>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>com.github.siom79.japicmp</groupId>
-            <artifactId>japicmp-maven-plugin</artifactId>
-            <version>${japicmp.version}</version>
-            <executions>
-              <execution>
-                <goals>
-                  <goal>cmp</goal>
-                </goals>
-                <phase>verify</phase>
-              </execution>
-            </executions>
-            <configuration>
-              <skip>${japicmp.skip}</skip>
-              <oldVersion>
-                <file>
-                  <path>${shoal.released}/${project.artifactId}.jar</path>
-                </file>
-              </oldVersion>
-              <parameter>
-                <accessModifier>protected</accessModifier>
-                <excludes>
-                  <exclude>shoal.codec.internal</exclude>
-                  <exclude>shoal.bridge.internal</exclude>
-                  <exclude>@shoal.codec.internal.Internal</exclude>
-                  <!-- An interface's records count as public, though no program can name this interface. -->
-                  <exclude>shoal.bridge.vision.VisionTower$Heads</exclude>
-                </excludes>
-                <onlyModified>true</onlyModified>
-                <ignoreMissingOldVersion>false</ignoreMissingOldVersion>
-                <breakBuildOnBinaryIncompatibleModifications>true</breakBuildOnBinaryIncompatibleModifications>
-                <breakBuildOnSourceIncompatibleModifications>true</breakBuildOnSourceIncompatibleModifications>
-                <overrideCompatibilityChangeParameters>
-                  <!-- japicmp says this of new classes too. A method that is added to a released interface is reported at that interface. -->
-                  <overrideCompatibilityChangeParameter>
-                    <compatibilityChange>METHOD_ABSTRACT_ADDED_IN_IMPLEMENTED_INTERFACE</compatibilityChange>
-                    <binaryCompatible>true</binaryCompatible>
-                    <sourceCompatible>true</sourceCompatible>
-                    <semanticVersionLevel>PATCH</semanticVersionLevel>
-                  </overrideCompatibilityChangeParameter>
-                  <!-- A released program has its own body for such a method, and that wins. -->
-                  <overrideCompatibilityChangeParameter>
-                    <compatibilityChange>METHOD_ABSTRACT_NOW_DEFAULT</compatibilityChange>
-                    <binaryCompatible>true</binaryCompatible>
-                    <sourceCompatible>true</sourceCompatible>
-                    <semanticVersionLevel>PATCH</semanticVersionLevel>
-                  </overrideCompatibilityChangeParameter>
-                </overrideCompatibilityChangeParameters>
-              </parameter>
-            </configuration>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
     <!-- What Maven Central asks for: sources, Javadoc and signatures. "deploy" uploads them; CONTRIBUTING.md has the steps. -->
     <profile>
       <id>release</id>
@@ -855,7 +737,6 @@
             <configuration>
               <doclint>${shoal.doclint}</doclint>
               <failOnWarnings>${shoal.doclint.strict}</failOnWarnings>
-              <excludePackageNames>shoal.codec.internal:shoal.codec.internal.*:shoal.bridge.internal:shoal.bridge.internal.*</excludePackageNames>
               <legacyMode>true</legacyMode>
               <detectOfflineLinks>false</detectOfflineLinks>
               <notimestamp>true</notimestamp>

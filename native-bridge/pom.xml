@@ -14,7 +14,6 @@
   <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <properties>
     <shoal.test.forks>2</shoal.test.forks>
-    <japicmp.skip>false</japicmp.skip>
   </properties>
   <dependencies>
     <dependency>

@@ -14,7 +14,6 @@
   <description>A language model for Java programs, in this process or in a swarm: chat, streams, records, tools and embeddings</description>
   <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <properties>
-    <japicmp.skip>false</japicmp.skip>
     <shoal.doclint>all</shoal.doclint>
     <shoal.doclint.strict>true</shoal.doclint.strict>
   </properties>

@@ -23,7 +23,7 @@ fail() {
 new_repository() {
   local own=$HOME/.m2/repository folder entry
   repository=$scratch/$1
-  mkdir -p "$repository"/{io/github/shoal-llm,shoal}
+  mkdir -p "$repository/io/github/shoal-llm"
   for folder in . io io/github; do
     for entry in "$own/$folder"/*; do
       [ -e "$repository/$folder/${entry##*/}" ] || ln -s "$entry" "$repository/$folder/"
@@ -46,9 +46,6 @@ ask() { # NAME: runs a copy of the example, which can find nothing of the checko
 
 new_repository installed
 maven "$checkout" -pl verticles/library -am -Dmaven.test.skip install
-for module in codec native-bridge; do
-  grep -rqs '<relocation>' "$repository/shoal/shoal-$module" || fail "the old coordinates shoal:shoal-$module lead nowhere."
-done
 ask repository
 
 # The clone is built as on a machine without a C compiler. That saves minutes, and tries the kernels in Java.

@@ -8,7 +8,9 @@ import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
@@ -28,7 +30,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Compares what scripts, profiles, clients and peers rely on with the lists in {@code src/test/resources/surface}. With the environment
+ * Compares what scripts, programs, profiles, clients and peers rely on with the lists in {@code src/test/resources/surface}. With the environment
  * variable {@code SHOAL_RECORD=1} it adds what is new to them. It never removes a line.
  */
 class SurfaceTest {
@@ -66,6 +68,15 @@ class SurfaceTest {
     @Test
     void ordersAndReplies() throws IOException {
         compare("orders.txt", Stream.concat(orders("user", Order.class), orders("member", MemberOrder.class)));
+    }
+
+    @Test
+    void theLibraryAndItsAdapters() throws IOException {
+        var lines = new ArrayList<String>();
+        for (String module : List.of("library", "langchain4j", "spring-ai")) {
+            lines.addAll(PublicDeclarations.in(REPOSITORY.resolve("verticles/" + module + "/src/main/java")));
+        }
+        compare("library.txt", lines.stream());
     }
 
     private static Stream<String> orders(String sender, Class<?> family) throws IOException {
