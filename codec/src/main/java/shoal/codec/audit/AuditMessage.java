@@ -61,18 +61,6 @@ public sealed interface AuditMessage {
             Hash256 weights,
             Overlays overlays)
             implements AuditMessage {
-        /** For a model without overlays, whose set-up names the file of its weights. */
-        public Recompute(
-                StageSetup setup,
-                String fileName,
-                long fileSize,
-                @Nullable Choosing choosing,
-                int first,
-                Hash256 before,
-                ByteBuffer rows) {
-            this(setup, fileName, fileSize, choosing, first, before, rows, setup.file(), Overlays.NONE);
-        }
-
         public Recompute {
             if (!overlays.identity(weights).equals(setup.file())) {
                 throw new MalformedException("the weights and overlays are not those that the stage's set-up names");

@@ -52,43 +52,13 @@ public sealed interface Command {
         public static final String NAME = "LOAD_SHARD";
         public static final int MAX_LINK_BYTES = 8192;
 
-        public LoadShard(
-                int shardId,
-                @Nullable String model,
-                @Nullable LayerRange layers,
-                @Nullable Hash256 infoHash,
-                long size,
-                @Nullable String link,
-                Urgency urgency) {
-            this(shardId, model, layers, infoHash, size, link, urgency, Overlays.NONE);
-        }
-
         /** By which tasks and UNLOAD_SHARD name these layers once they are loaded. */
         public @Nullable Hash256 stageHash() {
             return infoHash == null ? null : overlays.identity(infoHash);
         }
 
-        public LoadShard(
-                int shardId,
-                @Nullable String model,
-                @Nullable LayerRange layers,
-                @Nullable Hash256 infoHash,
-                long size,
-                @Nullable String link) {
-            this(shardId, model, layers, infoHash, size, link, Urgency.NOW);
-        }
-
-        public LoadShard(
-                int shardId,
-                @Nullable String model,
-                @Nullable LayerRange layers,
-                @Nullable Hash256 infoHash,
-                long size) {
-            this(shardId, model, layers, infoHash, size, null);
-        }
-
         public LoadShard(int shardId, @Nullable String model, @Nullable LayerRange layers, @Nullable Hash256 infoHash) {
-            this(shardId, model, layers, infoHash, 0);
+            this(shardId, model, layers, infoHash, 0, null, Urgency.NOW, Overlays.NONE);
         }
 
         public LoadShard {
@@ -119,11 +89,6 @@ public sealed interface Command {
             @Nullable LayerRange layers,
             @Nullable Hash256 infoHash) implements Command {
         public static final String NAME = "UNLOAD_SHARD";
-
-        /** Whatever has the number. */
-        public UnloadShard(int shardId) {
-            this(shardId, null, null);
-        }
 
         public UnloadShard {
             requireRange("shard_id", shardId, 0, MAX_SHARD_ID);

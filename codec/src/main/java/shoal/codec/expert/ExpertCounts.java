@@ -62,26 +62,18 @@ public record ExpertCounts(
         return uses() == 0 ? 1 : (double) (hits + late) / uses();
     }
 
-    public ExpertCounts plus(ExpertCounts other) {
-        return add(other, 1, residentBytes + other.residentBytes, limitBytes + other.limitBytes);
-    }
-
     /** What happened after an earlier reading. */
     public ExpertCounts since(ExpertCounts earlier) {
-        return add(earlier, -1, residentBytes, limitBytes);
-    }
-
-    private ExpertCounts add(ExpertCounts other, int sign, long resident, long limit) {
         return new ExpertCounts(
-                hits + sign * other.hits,
-                late + sign * other.late,
-                misses + sign * other.misses,
-                prefetchHits + sign * other.prefetchHits,
-                computedElsewhere + sign * other.computedElsewhere,
-                loadedBytes + sign * other.loadedBytes,
-                wastedBytes + sign * other.wastedBytes,
-                waitNanos + sign * other.waitNanos,
-                resident,
-                limit);
+                hits - earlier.hits,
+                late - earlier.late,
+                misses - earlier.misses,
+                prefetchHits - earlier.prefetchHits,
+                computedElsewhere - earlier.computedElsewhere,
+                loadedBytes - earlier.loadedBytes,
+                wastedBytes - earlier.wastedBytes,
+                waitNanos - earlier.waitNanos,
+                residentBytes,
+                limitBytes);
     }
 }

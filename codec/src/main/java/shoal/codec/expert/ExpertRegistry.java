@@ -153,16 +153,6 @@ public final class ExpertRegistry {
                 .toList();
     }
 
-    /** The numbers of the pieces that hold an expert, rising. Neighbouring experts may share one. */
-    public int[] pieces(ExpertId id, long pieceBytes) {
-        return ranges(id).stream()
-                .flatMapToInt(range -> IntStream.rangeClosed(
-                        Math.toIntExact(range.offset() / pieceBytes), Math.toIntExact((range.end() - 1) / pieceBytes)))
-                .sorted()
-                .distinct()
-                .toArray();
-    }
-
     /** Of one expert of a layer. Layers can differ, since their tensors can have different types. */
     public long expertBytes(int layer) {
         return stacks(layer).stream()

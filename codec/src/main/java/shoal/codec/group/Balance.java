@@ -100,12 +100,7 @@ public final class Balance {
         }
     }
 
-    /** The division of the next batch. */
-    public Division divide(long nowNanos) {
-        return divide(nowNanos, true);
-    }
-
-    /** The same. @param comparable whether {@link #alone} would be told its time */
+    /** The division of the next batch. @param comparable whether {@link #alone} would be told its time */
     public Division divide(long nowNanos, boolean comparable) {
         long passed = nowNanos - dividedNanos;
         dividedNanos = nowNanos;

@@ -26,11 +26,6 @@ public record Invitation(Hash256 ticket, Right right, long issuedAt, long expire
         mayCoordinate &= right.includes(Right.COMPUTE);
     }
 
-    /** One whose holder may become the standby if it computes. */
-    public Invitation(Hash256 ticket, Right right, long issuedAt, long expiresAt, int uses) {
-        this(ticket, right, issuedAt, expiresAt, uses, true);
-    }
-
     /** How the owner names it. It tells nothing of the secret. */
     public String id() {
         return ticket.toShortHex();

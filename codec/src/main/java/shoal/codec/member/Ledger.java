@@ -80,14 +80,10 @@ public record Ledger(List<Entry> entries) {
      * A member that asks again, as after a lost answer, keeps its membership and costs no use.
      *
      * @param machine the applicant's proven key
+     * @param needsWholeModel whether the machine's version can take over only with a copy of all of the model
      * @param serial for a new membership
      * @throws NotAdmittedException with cause and remedy
      */
-    public Redeemed redeem(Frame.Redeem wish, NodeId machine, Roster roster, long nowSeconds, long serial) {
-        return redeem(wish, machine, true, roster, nowSeconds, serial);
-    }
-
-    /** @param needsWholeModel whether the machine's version can take over only with a copy of all of the model */
     public Redeemed redeem(
             Frame.Redeem wish, NodeId machine, boolean needsWholeModel, Roster roster, long nowSeconds, long serial) {
         Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());

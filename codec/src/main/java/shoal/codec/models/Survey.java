@@ -198,19 +198,6 @@ public record Survey(ModelList list, List<Seen> machines) {
                                 + " The hub cannot help: " + trouble);
     }
 
-    /**
-     * The members without any one of which the others would lack a part of these files. A machine that is off counts with its last report.
-     *
-     * @deprecated a machine that is off may never return. {@link #isWhole} can count only those that are on.
-     */
-    @Deprecated
-    public List<Member> lastHolders(ModelFiles files) {
-        return machines.stream()
-                .filter(lost -> isWhole(files, _ -> true) && !isWhole(files, other -> !other.equals(lost)))
-                .map(Seen::member)
-                .toList();
-    }
-
     /** Whether these members have all of the files among them, on or off. One that has never told is taken to have the model that it keeps. */
     public boolean isWhole(ModelFiles files, Predicate<Seen> among) {
         List<Seen> chosen = machines.stream().filter(among).toList();
@@ -219,15 +206,6 @@ public record Survey(ModelList list, List<Seen> machines) {
                 || chosen.stream()
                         .anyMatch(seen -> seen.report.of(files.root()).isEmpty()
                                 && files.keepers().equals(List.of(seen.member.id())));
-    }
-
-    /** @deprecated {@link #supply} also knows of the hub, and of machines that are off. */
-    @Deprecated
-    public boolean isLost(ModelFiles files) {
-        Standing now = standing(files);
-        return files.origins().isEmpty()
-                && now.state() == State.INCOMPLETE
-                && now.missing().isEmpty();
     }
 
     private String whySharesTakeTime(ModelFiles files) {

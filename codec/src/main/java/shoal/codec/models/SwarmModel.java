@@ -33,31 +33,6 @@ public record SwarmModel(
         String source,
         Overlays overlays)
         implements ModelName.Named {
-    /** One without overlays. */
-    public SwarmModel(
-            String file,
-            ModelPreset preset,
-            Frame.@Nullable FileEntry weights,
-            Frame.@Nullable FileEntry projector,
-            @Nullable ModelFacts facts,
-            Instant modified,
-            boolean kept,
-            String source) {
-        this(file, preset, weights, projector, facts, modified, kept, source, Overlays.NONE);
-    }
-
-    /** One that is no copy. */
-    public SwarmModel(
-            String file,
-            ModelPreset preset,
-            Frame.@Nullable FileEntry weights,
-            Frame.@Nullable FileEntry projector,
-            @Nullable ModelFacts facts,
-            Instant modified,
-            boolean kept) {
-        this(file, preset, weights, projector, facts, modified, kept, ModelList.nameOf(file, preset));
-    }
-
     /** What its coordinators call it. A set of parts goes by its joined name. */
     public String servedFile() {
         return Objects.requireNonNullElse(SplitSet.joinedName(file), file);

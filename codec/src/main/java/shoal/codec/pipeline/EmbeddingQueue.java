@@ -43,9 +43,6 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     public sealed interface Input {
         /** @param texts at least one, each of at least one token; unless they are cut into parts, each must fit a frame */
         record Submit(long request, List<int[]> texts, String user) implements Input {
-            public Submit(long request, List<int[]> texts) {
-                this(request, texts, "");
-            }
         }
 
         record Cancel(long request) implements Input {}

@@ -147,12 +147,8 @@ public record Standing(List<List<NodeId>> holders) {
      * @param shardBytes the memory that each shard needs
      * @param nodes the nodes that take work
      * @param failed the spares that could not be loaded
+     * @param privacy says which node may hold which shard
      */
-    public @Nullable Spare nextSpare(List<Long> shardBytes, List<PlacementPlanner.Candidate> nodes, Set<Spare> failed) {
-        return nextSpare(shardBytes, nodes, failed, Privacy.NONE);
-    }
-
-    /** The same, where not every node may hold every shard. */
     public @Nullable Spare nextSpare(
             List<Long> shardBytes, List<PlacementPlanner.Candidate> nodes, Set<Spare> failed, Privacy privacy) {
         requireRange("shards", shardBytes.size(), holders.size(), holders.size());

@@ -54,9 +54,6 @@ public sealed interface UpkeepInput {
      */
     record Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos, int context)
             implements UpkeepInput {
-        public Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos) {
-            this(ticket, cut, nodes, searchNanos, 0);
-        }
     }
 
     /** A node has told how far it is with fetching layers. */
@@ -76,10 +73,6 @@ public sealed interface UpkeepInput {
 
     /** @param code {@link ErrorCode#MEMORY} if the node has no room for the layers */
     record NotLoaded(long ticket, String why, ErrorCode code) implements UpkeepInput {
-        /** For a refusal that came without a code. */
-        public NotLoaded(long ticket, String why) {
-            this(ticket, why, UncodedFailures.ofCommand(why));
-        }
     }
 
     /** The canary token has passed every stage. */

@@ -61,9 +61,6 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
          * @param paddingBefore bytes of datagrams that go first, and that the peer drops
          */
         record Probe(Route route, long nonce, boolean large, int paddingBefore) implements Effect {
-            public Probe(Route route, long nonce, boolean large) {
-                this(route, nonce, large, 0);
-            }
         }
 
         /** @param large whether the route is known to carry the link's largest datagram */

@@ -68,19 +68,7 @@ public record Runner(
             boolean busy,
             List<NodeId> nodes,
             List<NodeId> candidates) {
-        this(state, weights, leader, replica, busy, nodes, candidates, "");
-    }
-
-    public Runner(
-            State state,
-            @Nullable Hash256 weights,
-            @Nullable NodeId leader,
-            boolean replica,
-            boolean busy,
-            List<NodeId> nodes,
-            List<NodeId> candidates,
-            String why) {
-        this(state, weights, leader, replica, busy, nodes, candidates, why, null);
+        this(state, weights, leader, replica, busy, nodes, candidates, "", null);
     }
 
     Runner saying(String words, @Nullable CoordinatorCard told) {

@@ -36,9 +36,6 @@ public sealed interface EngineEffect extends CoordinatorEffect {
      */
     record Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running, String scope)
             implements EngineEffect {
-        public Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running) {
-            this(engine, wish, promptSize, running, "");
-        }
     }
 
     /** A stage that pages its experts has reported. */
@@ -46,9 +43,6 @@ public sealed interface EngineEffect extends CoordinatorEffect {
 
     /** A prompt as one pipeline computes it, and the session that holds it. @param scope as {@link Users#scope} */
     record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session, String scope) {
-        public Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session) {
-            this(engine, pipeline, order, prompt, session, "");
-        }
     }
 
     /**
@@ -61,9 +55,6 @@ public sealed interface EngineEffect extends CoordinatorEffect {
 
     /** @param mirrors for each stage the node that gets a copy of its file, or null */
     record KeepPrefix(Prefix prefix, List<@Nullable NodeId> mirrors) implements EngineEffect {
-        public KeepPrefix(Prefix prefix) {
-            this(prefix, List.of());
-        }
     }
 
     /** One sequence in one stage. */

@@ -110,9 +110,6 @@ public sealed interface EngineInput extends CoordinatorInput {
      * @param foreign whether other kernels have computed it
      */
     record Restored(long engine, long session, int positions, boolean foreign) implements Addressed {
-        public Restored(long engine, long session, int positions) {
-            this(engine, session, positions, false);
-        }
     }
 
     /**

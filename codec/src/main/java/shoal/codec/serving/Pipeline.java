@@ -83,11 +83,6 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
                 .map(hop -> hop.shard().layers());
     }
 
-    /** Which layers a node runs, to be read. */
-    public String layersOf(NodeId node) {
-        return rangesOf(node).map(LayerRange::toString).collect(Collectors.joining(", "));
-    }
-
     public List<Frame.StageEntry> entries() {
         return hops.stream()
                 .map(hop -> new Frame.StageEntry(hop.node().id(), hop.shard().layers()))

@@ -90,10 +90,6 @@ public record Request(
     }
 
     /** @param texts at least one, each of at least one token */
-    public static Request embedding(long id, List<int[]> texts) {
-        return embedding(id, "", texts);
-    }
-
     public static Request embedding(long id, String user, List<int[]> texts) {
         return new Request(
                 id,

@@ -21,12 +21,9 @@ public final class SimNetwork<A, M> {
     private final RandomGenerator random;
     private final Map<A, BiConsumer<A, M>> nodes = new HashMap<>();
     private final Map<A, Long> lineFreeNanos = new HashMap<>();
-    private final Map<A, Long> uploadRates = new HashMap<>();
     private final Map<Link<A>, Long> lastArrivalNanos = new HashMap<>();
     private final Set<A> island = new HashSet<>();
     private long sent;
-    private long sentBytes;
-    private long lost;
 
     public SimNetwork(Simulation simulation) {
         this.simulation = simulation;
@@ -43,15 +40,6 @@ public final class SimNetwork<A, M> {
         nodes.remove(address);
     }
 
-    public boolean isPresent(A address) {
-        return nodes.containsKey(address);
-    }
-
-    /** A slower or faster line than {@link Faults#uploadBytesPerSecond} for one node; 0 for no limit. */
-    public void uploadBytesPerSecond(A address, long rate) {
-        uploadRates.put(address, rate);
-    }
-
     /** Cuts these nodes off from all others, until {@link #heal}. */
     public void partition(Set<A> side) {
         island.clear();
@@ -65,10 +53,8 @@ public final class SimNetwork<A, M> {
     /** Sends like a datagram, which may be lost or overtaken. */
     public void send(A from, A to, M message, long sizeBytes) {
         sent++;
-        sentBytes += sizeBytes;
         long leaves = leaveNanos(from, sizeBytes);
         if (random.nextDouble() < simulation.faults().loss()) {
-            lost++;
             return;
         }
         deliverAt(leaves + delayNanos(), from, to, message);
@@ -80,12 +66,10 @@ public final class SimNetwork<A, M> {
      */
     public void sendInOrder(A from, A to, M message, long sizeBytes) {
         sent++;
-        sentBytes += sizeBytes;
         long arrives = leaveNanos(from, sizeBytes) + delayNanos();
         for (int tries = 0;
                 tries < 20 && random.nextDouble() < simulation.faults().loss();
                 tries++) {
-            lost++;
             arrives += 2 * delayNanos();
         }
         arrives = Math.max(arrives, lastArrivalNanos.getOrDefault(new Link<>(from, to), 0L));
@@ -95,14 +79,6 @@ public final class SimNetwork<A, M> {
 
     public long messagesSent() {
         return sent;
-    }
-
-    public long bytesSent() {
-        return sentBytes;
-    }
-
-    public long messagesLost() {
-        return lost;
     }
 
     private void deliverAt(long nanos, A from, A to, M message) {
@@ -121,7 +97,7 @@ public final class SimNetwork<A, M> {
 
     /** When the message's last byte has left the sender's line. */
     private long leaveNanos(A from, long sizeBytes) {
-        long rate = uploadRates.getOrDefault(from, simulation.faults().uploadBytesPerSecond());
+        long rate = simulation.faults().uploadBytesPerSecond();
         long begins = Math.max(simulation.nowNanos(), lineFreeNanos.getOrDefault(from, 0L));
         if (rate == 0) {
             return begins;

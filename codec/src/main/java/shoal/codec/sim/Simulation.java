@@ -63,10 +63,6 @@ public final class Simulation {
         return seeds.seed();
     }
 
-    public VirtualClock clock() {
-        return clock;
-    }
-
     public long nowNanos() {
         return clock.nowNanos();
     }

@@ -346,16 +346,6 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
     private long refusedBytes;
     private long deadline = Long.MIN_VALUE;
 
-    /**
-     * Creates a download, which starts with its first input. Send {@link Input.Tick} if there are no peers yet.
-     *
-     * @param wanted the pieces to fetch
-     * @param verified the pieces that are already here, wanted or not
-     */
-    public Download(Pieces shape, Bitfield wanted, Bitfield verified, Settings settings, RandomGenerator random) {
-        this(shape, wanted, verified, settings, RateLimit.none(), random);
-    }
-
     /** @param limit the total request rate, which other downloads on the same thread may share */
     public Download(
             Pieces shape,

@@ -82,10 +82,6 @@ public sealed interface Frame {
             Hash256 secretProof,
             Introduction introduction)
             implements Frame {
-        public Hello(String software, Role role, String cluster, List<Endpoint> endpoints, Hash256 secretProof) {
-            this(software, role, cluster, endpoints, secretProof, Introduction.NONE);
-        }
-
         public Hello {
             requireText("software", software, MAX_TEXT_BYTES);
             requireText("cluster", cluster, MAX_TEXT_BYTES);
@@ -112,17 +108,6 @@ public sealed interface Frame {
             Introduction introduction)
             implements Frame {
         public static final int MAX_BUS_MEMBERS = 32;
-
-        public Welcome(
-                String software,
-                Role role,
-                String cluster,
-                List<Endpoint> endpoints,
-                Endpoint observed,
-                List<Endpoint> busMembers,
-                Hash256 secretProof) {
-            this(software, role, cluster, endpoints, observed, busMembers, secretProof, Introduction.NONE);
-        }
 
         public Welcome {
             requireText("software", software, MAX_TEXT_BYTES);
@@ -869,11 +854,6 @@ public sealed interface Frame {
             implements Frame {
         public GenerationDone {
             requireText("text", text, MAX_TEXT_BYTES * 16);
-        }
-
-        /** An exact answer, and the only kind that {@link Protocol#V1} can carry. */
-        public GenerationDone(StopReason stopped, String text, long firstTokenMicros, long totalMicros) {
-            this(stopped, text, firstTokenMicros, totalMicros, true);
         }
     }
 

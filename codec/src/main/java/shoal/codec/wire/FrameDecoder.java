@@ -33,20 +33,10 @@ public final class FrameDecoder {
 
     /** Reads frames of {@link Protocol#V1} behind the stream's kind, which the caller has read. */
     public FrameDecoder(StreamKind kind) {
-        this(kind, ByteBuffer::allocate);
+        this(kind, Protocol.V1, ByteBuffer::allocate);
     }
 
-    /**
-     * The same, with memory of the caller's choice for the bulk of {@link Frame.PieceData}, {@link Frame.Activation}, {@link Frame.Embed}
-     * and {@link Frame.KeyValues}.
-     *
-     * @param bulk gives a buffer with so many bytes remaining, which is the frame's from then on
-     */
-    public FrameDecoder(StreamKind kind, IntFunction<ByteBuffer> bulk) {
-        this(kind, Protocol.V1, bulk);
-    }
-
-    /** The same for any version of the protocol. */
+    /** Reads one payload. @throws MalformedException with the field and what is allowed */
     public FrameDecoder(StreamKind kind, Protocol protocol, IntFunction<ByteBuffer> bulk) {
         this.kind = kind;
         this.protocol = protocol;
@@ -129,11 +119,6 @@ public final class FrameDecoder {
         headSize = 0;
         type = parsed;
         return parsed;
-    }
-
-    /** Reads one payload of {@link Protocol#V1}. @throws MalformedException with the field and what is allowed */
-    public static Frame decode(FrameType type, ByteBuffer payload) {
-        return decode(type, payload, Protocol.V1);
     }
 
     private static Frame decode(FrameType type, ByteBuffer payload, Protocol protocol) {

@@ -69,20 +69,6 @@ public record Slice(
         drafted = List.copyOf(drafted);
     }
 
-    /** One that does not run ahead. */
-    public Slice(
-            long session,
-            int firstPosition,
-            int tokenCount,
-            boolean sample,
-            List<Integer> drafted,
-            long parent,
-            boolean copied,
-            List<Integer> snapshots,
-            int guesses) {
-        this(session, firstPosition, tokenCount, sample, drafted, parent, copied, snapshots, guesses, 0);
-    }
-
     /** Of a model without snapshots and without a draft block. */
     public Slice(
             long session,
@@ -92,7 +78,7 @@ public record Slice(
             List<Integer> drafted,
             long parent,
             boolean copied) {
-        this(session, firstPosition, tokenCount, sample, drafted, parent, copied, List.of(), 0);
+        this(session, firstPosition, tokenCount, sample, drafted, parent, copied, List.of(), 0, 0);
     }
 
     /** Of a sequence whose earlier positions are there, or begin as another one's. */

@@ -119,8 +119,8 @@ class EnvelopeCodecTest {
         return List.of(
                 new Command.LoadShard(3, "stories", new LayerRange(4, 7), HASH),
                 new Command.LoadShard(0, null, null, null),
-                new Command.LoadShard(1, null, null, HASH, 5L << 40),
-                new Command.LoadShard(1, null, null, HASH, 0, null, Urgency.SPARE),
+                new Command.LoadShard(1, null, null, HASH, 5L << 40, null, Urgency.NOW, Overlays.NONE),
+                new Command.LoadShard(1, null, null, HASH, 0, null, Urgency.SPARE, Overlays.NONE),
                 new Command.LoadShard(
                         1,
                         null,
@@ -132,7 +132,7 @@ class EnvelopeCodecTest {
                         new Overlays(
                                 new Frame.FileEntry(HASH, HASH, "a.gguf", 7),
                                 new Frame.FileEntry(HASH, HASH, "d.gguf", 9))),
-                new Command.UnloadShard(2),
+                new Command.UnloadShard(2, null, null),
                 new Command.UnloadShard(2, new LayerRange(1, 3), HASH),
                 new Command.ListFiles(),
                 new Command.GetCapabilities(),

@@ -66,21 +66,6 @@ final class ExpertRegistryTest {
     }
 
     @Test
-    void anExpertsPiecesAreThoseThatHoldOneOfItsBytes() {
-        ExpertRegistry registry = ExpertRegistry.of(mixture(8));
-        for (long pieceBytes : new long[] {32, 1024, 16_384}) {
-            for (ExpertId id : registry.all()) {
-                int[] byByte = registry.ranges(id).stream()
-                        .flatMapToLong(range -> LongStream.range(range.offset(), range.end()))
-                        .mapToInt(at -> (int) (at / pieceBytes))
-                        .distinct()
-                        .toArray();
-                assertArrayEquals(byByte, registry.pieces(id, pieceBytes));
-            }
-        }
-    }
-
-    @Test
     void aCountThatTheTensorsContradictIsRefused() {
         assertEquals(
                 "tensor blk.1.ffn_gate_up_exps.weight holds 8 experts, and x.expert_count is 4",

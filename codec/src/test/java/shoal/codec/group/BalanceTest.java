@@ -201,7 +201,7 @@ class BalanceTest {
         for (Balance.Tempo tempo : List.of(Balance.Tempo.DECODING, Balance.Tempo.PREFILL)) {
             balance = new Balance(Deal.even(2), tempo, true);
             for (int batch = 0; batch < 200; batch++) {
-                division = balance.divide(now);
+                division = balance.divide(now, true);
                 assertTrue(division.takesPart(1), "batch " + batch);
                 balance.together(
                         new Balance.Sample(division, List.of(MILLI, 2 * MILLI), 2 * MILLI, 2 * MILLI, 1), false, now);

@@ -51,7 +51,7 @@ class EmbeddingQueueTest {
                     .limit(20)
                     .toList();
             expected.put(request, texts.stream().map(EmbeddingQueueTest::hash).toList());
-            feed(new Input.Submit(request, texts));
+            feed(new Input.Submit(request, texts, ""));
         }
         ready();
         while (!sent.isEmpty()) {
@@ -68,8 +68,8 @@ class EmbeddingQueueTest {
     @Test
     void aShortRequestOvertakesALongOneAndCancellingEndsTheWork() {
         ready();
-        feed(new Input.Submit(1, List.of(new int[30_000])));
-        feed(new Input.Submit(2, List.of(new int[3])));
+        feed(new Input.Submit(1, List.of(new int[30_000]), ""));
+        feed(new Input.Submit(2, List.of(new int[3]), ""));
         IntStream.range(0, 5).forEach(_ -> answer());
         assertEquals(Set.of(2L), outcomes.keySet());
         feed(new Input.Cancel(1));
@@ -93,7 +93,7 @@ class EmbeddingQueueTest {
     void aFailureEndsOnlyItsOwnRequest() {
         ready();
         for (long request = 0; request < 5; request++) {
-            feed(new Input.Submit(request, List.of(new int[1])));
+            feed(new Input.Submit(request, List.of(new int[1]), ""));
         }
         feed(new Input.Failed(new Frame.EmbedFailed(1, new Epoch(epoch), 0, ErrorCode.CONTEXT, "too long")));
         feed(new Input.Done(new Frame.Embedded(1, new Epoch(epoch), 1, ByteBuffer.allocate(3))));
@@ -102,12 +102,12 @@ class EmbeddingQueueTest {
 
     @Test
     void noRequestWaitsForEver() {
-        feed(new Input.Submit(1, List.of(new int[1])));
+        feed(new Input.Submit(1, List.of(new int[1]), ""));
         expire(STALL);
         ready();
-        feed(new Input.Submit(2, List.of(new int[1])));
+        feed(new Input.Submit(2, List.of(new int[1]), ""));
         expire(EmbeddingQueue.SILENCE);
-        feed(new Input.Submit(3, List.of(new int[1])));
+        feed(new Input.Submit(3, List.of(new int[1]), ""));
         IntStream.range(0, EmbeddingQueue.MAX_ATTEMPTS).forEach(_ -> ready());
         assertEquals(Map.of(1L, ErrorCode.LOST, 2L, ErrorCode.LOST, 3L, ErrorCode.LOST), outcomes);
     }
@@ -145,7 +145,7 @@ class EmbeddingQueueTest {
 
     @Test
     void aSharedBatchThatFailsCostsOnlyTheRequestAtFault() {
-        LongStream.range(0, 3).forEach(request -> feed(new Input.Submit(request, List.of(new int[1]))));
+        LongStream.range(0, 3).forEach(request -> feed(new Input.Submit(request, List.of(new int[1]), "")));
         ready();
         for (int texts : new int[] {3, 1}) {
             TextBatchHead head = sent.remove().head();
@@ -205,7 +205,7 @@ class EmbeddingQueueTest {
     @Test
     void aFailoverHasItsTimeFromTheLossOn() {
         ready();
-        feed(new Input.Submit(1, List.of(new int[256], new int[256])));
+        feed(new Input.Submit(1, List.of(new int[256], new int[256]), ""));
         assertEquals(1, sent.size());
         now += STALL.toNanos() / 2;
         feed(new Input.Lost("gone"));

@@ -50,7 +50,7 @@ class SlowFailoverTest {
     }
 
     private void plan(NodeId node) {
-        feed(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), List.of(ALL), List.of(node), 0));
+        feed(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), List.of(ALL), List.of(node), 0, 0));
     }
 
     private <T> T last(Class<T> kind) {
@@ -97,7 +97,7 @@ class SlowFailoverTest {
         come(first);
         for (boolean reads : List.of(true, true, false)) {
             readsLongPrompt = reads;
-            feed(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0));
+            feed(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0, 0));
             assertEquals(reads ? second : first, last(UpkeepEffect.Load.class).node());
             now += Duration.ofSeconds(10).toNanos();
             feed(new UpkeepInput.Tick());

@@ -61,8 +61,8 @@ final class StandingTest {
     void aPinnedNodeStandsByForItsShardAlone() {
         Standing all = Standing.none(2).with(0, A).with(1, B);
         var pinned = new Candidate(C, 100, Set.of(), 1);
-        assertEquals(new Standing.Spare(C, 1), all.nextSpare(List.of(10L, 10L), List.of(pinned), Set.of()));
-        assertNull(all.with(1, C).nextSpare(List.of(10L, 10L), List.of(pinned), Set.of()));
+        assertEquals(new Standing.Spare(C, 1), all.nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
+        assertNull(all.with(1, C).nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
     }
 
     /** However many nodes there are: making spare after spare ends, keeps to each memory, and leaves no shard bare that need not be. */
@@ -85,9 +85,9 @@ final class StandingTest {
         }
         var failed = new HashSet<Standing.Spare>();
         int steps = 0;
-        for (Standing.Spare next = standing.nextSpare(bytes, candidates, failed);
+        for (Standing.Spare next = standing.nextSpare(bytes, candidates, failed, Privacy.NONE);
                 next != null;
-                next = standing.nextSpare(bytes, candidates, failed)) {
+                next = standing.nextSpare(bytes, candidates, failed, Privacy.NONE)) {
             if (random.nextInt(10) == 0) {
                 failed.add(next);
             } else {

@@ -111,7 +111,7 @@ class UpkeepTest {
     }
 
     private String findNothingBetter() {
-        return feed(new UpkeepInput.Planned(planTicket, List.of(), List.of(), 0));
+        return feed(new UpkeepInput.Planned(planTicket, List.of(), List.of(), 0, 0));
     }
 
     @Test
@@ -227,7 +227,7 @@ improve""", feed(new UpkeepInput.Outgrown()));
     void searchesEndTwoMinutesAfterTheLastRequestAndPauseAfterALongOne() {
         meet(false, 2000, 2000);
         serve(0, 1, 1000);
-        feed(new UpkeepInput.Planned(planTicket, List.of(), List.of(), 1_000_000_000));
+        feed(new UpkeepInput.Planned(planTicket, List.of(), List.of(), 1_000_000_000, 0));
         assertEquals(50_000_000_000L, upkeep.deadlineNanos());
         after(110);
         assertTrue(upkeep.looksForBetter());

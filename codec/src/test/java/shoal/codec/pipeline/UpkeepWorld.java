@@ -490,6 +490,6 @@ final class UpkeepWorld extends PlainSurroundings {
                 computing.add(run.node());
             }
         }
-        feed(new UpkeepInput.Planned(ticket, cut, computing, 0));
+        feed(new UpkeepInput.Planned(ticket, cut, computing, 0, 0));
     }
 }

@@ -23,6 +23,5 @@ final class WayTest {
 
         Pipeline pipeline = new PlainSurroundings().pipeline(way);
         assertEquals("epoch 7: " + stages, pipeline.toString());
-        assertEquals("0-1, 5-5", pipeline.layersOf(id(1)));
     }
 }

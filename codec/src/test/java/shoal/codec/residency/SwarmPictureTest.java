@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.serving.PlainSurroundings.id;
 
+import shoal.codec.wire.Overlays;
+import shoal.codec.models.ModelList;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,14 +41,7 @@ class SwarmPictureTest {
     }
 
     private void pull(String name, boolean kept) {
-        models.add(new SwarmModel(
-                name,
-                ModelPreset.NONE,
-                null,
-                null,
-                facts(512, "listed", name.equals("embed") ? "embedding" : "completion"),
-                Instant.ofEpochSecond(models.size()),
-                kept));
+        models.add(new SwarmModel(name, ModelPreset.NONE, null, null, facts(512, "listed", name.equals("embed") ? "embedding" : "completion"), Instant.ofEpochSecond(models.size()), kept, ModelList.nameOf(name, ModelPreset.NONE), Overlays.NONE));
     }
 
     private void run(int node, String file, Duty duty, ModelFacts facts) {

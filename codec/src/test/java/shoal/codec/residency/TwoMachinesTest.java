@@ -75,7 +75,7 @@ class TwoMachinesTest {
             ResidencyEffect.Start task = running.get(file);
             NodeId leader = state == Runner.State.STANDS_BY ? desk.id : null;
             machine.feed(new ResidencyInput.Ran(
-                    task.run(), new Runner(state, null, leader, false, false, List.of(id), List.of(), why)));
+                    task.run(), new Runner(state, null, leader, false, false, List.of(id), List.of(), why, null)));
         }
 
         long ask(String file) {

@@ -291,7 +291,7 @@ class CoordinatorTest extends ScriptedNodes {
         assertEquals(Integer.MAX_VALUE, coordinator.contextLength());
         serve();
         assertEquals(1000, coordinator.contextLength());
-        tell(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(), List.of(), 0));
+        tell(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(), List.of(), 0, 0));
         assertTrue(submit(1, 90, 10).endsWith("Improve"));
         assertEquals(
                 "the machines hold a context of 64 tokens now, and a longer answer waits for more memory",

@@ -178,7 +178,7 @@ class EngineTest extends PlainSurroundings {
         feed(new EngineInput.Unsent(NUMBER, all(Frame.OpenSequence.class).getFirst(), "it threw"));
         assertEquals(List.of(ErrorCode.INTERNAL), failures());
         assertEquals(1, engine.size());
-        feed(new EngineInput.Submit(Request.embedding(3, List.of(new int[] {1}))));
+        feed(new EngineInput.Submit(Request.embedding(3, "", List.of(new int[] {1}))));
         feed(new EngineInput.Unsent(NUMBER, all(Frame.Embed.class).getFirst(), "it threw"));
         assertEquals(List.of(ErrorCode.INTERNAL, ErrorCode.INTERNAL), failures());
         assertEquals(1, engine.size());
@@ -193,7 +193,7 @@ class EngineTest extends PlainSurroundings {
             submit(id, 300);
             all(EngineEffect.RestorePrefix.class)
                     .forEach(wish ->
-                            feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0)));
+                            feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0, false)));
             while (engine.size() > 0) {
                 sample(1, answered++);
             }

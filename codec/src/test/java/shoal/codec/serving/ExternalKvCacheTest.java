@@ -50,7 +50,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
                         1,
                         Sampling.GREEDY))));
         assertEquals(2 * 63 + 1, engine.scheduler().pagesUsed(), "their pages are reserved");
-        feed(new EngineInput.Restored(NUMBER, 1, 992));
+        feed(new EngineInput.Restored(NUMBER, 1, 992, false));
         assertEquals(2 * 992, engine.load().scheduler().reusedPositions());
     }
 

@@ -20,7 +20,7 @@ import shoal.codec.wire.Sampling;
 /** What a client hears of its request. */
 class RequestLifeTest extends ScriptedNodes {
     private String embed(int id) {
-        return feed(new EngineInput.Submit(Request.embedding(id, List.of(new int[] {1}))));
+        return feed(new EngineInput.Submit(Request.embedding(id, "", List.of(new int[] {1}))));
     }
 
     @Test

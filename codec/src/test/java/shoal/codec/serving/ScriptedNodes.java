@@ -148,8 +148,7 @@ class ScriptedNodes extends PlainSurroundings {
     }
 
     String restored(int positions) {
-        return feed(new EngineInput.Restored(
-                NUMBER, last(EngineEffect.RestorePrefix.class).prefix().session(), positions));
+        return feed(new EngineInput.Restored(NUMBER, last(EngineEffect.RestorePrefix.class).prefix().session(), positions, false));
     }
 
     /** The oldest micro-batch comes back. */

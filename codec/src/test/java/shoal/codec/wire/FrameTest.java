@@ -67,15 +67,8 @@ class FrameTest {
     /** One frame of every type. */
     static List<Frame> frames() {
         return List.of(
-                new Frame.Hello("shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH),
-                new Frame.Welcome(
-                        "shoal 0.1.0",
-                        Role.RENDEZVOUS,
-                        "llama",
-                        CONTACT.endpoints(),
-                        new Endpoint("::1", 9),
-                        List.of(new Endpoint("127.0.0.1", 5701)),
-                        HASH),
+                new Frame.Hello("shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH, Introduction.NONE),
+                new Frame.Welcome("shoal 0.1.0", Role.RENDEZVOUS, "llama", CONTACT.endpoints(), new Endpoint("::1", 9), List.of(new Endpoint("127.0.0.1", 5701)), HASH, Introduction.NONE),
                 new Frame.Refused(ErrorCode.CLUSTER, "this rendezvous serves 'a', not 'b'"),
                 new Frame.Ping(),
                 new Frame.Pong(),
@@ -185,7 +178,7 @@ class FrameTest {
                 new Frame.GeneratedToken(
                         521, " You", -1.5f, List.of(new TokenLogprob(521, -0.5f)), List.of(buffer(4), buffer(0))),
                 new Frame.GeneratedToken(521, "", -1.5f, List.of(), List.of()),
-                new Frame.GenerationDone(Frame.StopReason.EOS, "", 12_345, 999_999),
+                new Frame.GenerationDone(Frame.StopReason.EOS, "", 12_345, 999_999, true),
                 new Frame.AskPlan(Frame.AskPlan.AS_CONFIGURED),
                 new Frame.AskPlan(Frame.AskPlan.MAX_SEQUENCES),
                 new Frame.Plan("{}"),

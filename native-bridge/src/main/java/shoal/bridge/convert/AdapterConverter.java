@@ -53,10 +53,6 @@ public final class AdapterConverter {
         return name.equals(CONFIG) || LoraFileClassifier.READ.contains(name) || HfFileSelector.isNamedTemplate(name);
     }
 
-    public static void convert(Path path, Gguf model, Path out) throws IOException {
-        convert(path, model, out, _ -> {});
-    }
-
     /**
      * Writes the file atomically, in F32.
      *

@@ -73,12 +73,6 @@ public final class ModelConverter {
                 .toList();
     }
 
-    /** @deprecated use {@link #addsTo} */
-    @Deprecated
-    public static boolean addsToFirstVersion(Path folder, Collection<String> names) throws IOException {
-        return addsTo(FIRST_VERSION, folder, names);
-    }
-
     /** Whether this version writes more than an earlier one did. It reads generation_config.json. */
     public static boolean addsTo(int version, Path folder, Collection<String> names) throws IOException {
         var files = new HfCheckpointFolder(folder, descriptionFiles(names));

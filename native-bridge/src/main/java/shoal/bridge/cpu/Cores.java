@@ -29,11 +29,6 @@ public final class Cores {
         return COUNT;
     }
 
-    /** As {@link #count()}, among so many processors. It blocks. */
-    public static int among(int processors) {
-        return count(processors, Cores::askTheSystem);
-    }
-
     /** @param processors the JVM's count, which heeds the affinity and a container's quota */
     static int count(int processors, Topology topology) {
         try {

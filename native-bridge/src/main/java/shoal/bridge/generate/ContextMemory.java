@@ -21,10 +21,6 @@ import shoal.codec.pipeline.PlacementPlan;
 
 /** What a sequence takes in the stages of a model, and what travels between them, from the model's metadata alone. */
 public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType type) {
-    /** @deprecated it is the usual context, and a model can do with less; see {@link MemoryAccount} */
-    @Deprecated
-    public static final int LEAST_CONTEXT = MemoryAccount.USUAL_CONTEXT;
-
     private static final int[] USUAL_CONTEXTS = {MemoryAccount.USUAL_CONTEXT, 32_768, 131_072};
 
     /** Bandwidth is not measured, so a link counts as one gigabit a second. */

@@ -114,14 +114,6 @@ public final class Recomputation implements AutoCloseable {
                 isCorrected(setup) ? Corrections.of(file.header()) : Corrections.NONE);
     }
 
-    public int length() {
-        return length;
-    }
-
-    public Hash256 input() {
-        return input;
-    }
-
     /** What it holds of the sequence. */
     public long sizeBytes() {
         return length * stage.memory().cacheBytesPerToken() + stage.memory().snapshotBytes();

@@ -76,11 +76,6 @@ public record CacheShape(int layers, int kvHeads, int headSize, CacheType type, 
         return pageBytes() / PAGE_POSITIONS;
     }
 
-    /** Bytes of a page in one layer that has the model's KV heads. */
-    public long layerPageBytes() {
-        return 2L * PAGE_POSITIONS * kvHeads * type.headBytes(headSize);
-    }
-
     /** Bytes of a page in all layers together. */
     public long pageBytes() {
         return blockBytes(CachePart.Pool.PAGES);

@@ -27,14 +27,4 @@ public enum CacheType {
         return "keys or values are too large for a KV cache of " + name().toLowerCase(Locale.ROOT)
                 + "; pass --cache-type f32, or set compute.cache=f32 on the nodes";
     }
-
-    /** @throws IllegalArgumentException naming those that there are */
-    public static CacheType of(String name) {
-        for (CacheType type : values()) {
-            if (type.name().equalsIgnoreCase(name)) {
-                return type;
-            }
-        }
-        throw new IllegalArgumentException("cache type " + name + " is not known; there are f32, f16, q8_0");
-    }
 }

@@ -69,18 +69,6 @@ public sealed interface ProductOp extends Op.Described {
             float @Nullable [] gateScales,
             float @Nullable [] upScales)
             implements ProductOp {
-        public Mixture(
-                Slot in,
-                Slot choices,
-                @Nullable PreparedWeights gate,
-                PreparedWeights up,
-                PreparedWeights down,
-                Op.@Nullable Gating gating,
-                float limit,
-                Slot out) {
-            this(in, choices, gate, up, down, gating, limit, out, null, null);
-        }
-
         public boolean isScaled() {
             return gateScales != null || upScales != null;
         }

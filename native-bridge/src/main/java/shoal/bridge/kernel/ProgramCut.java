@@ -31,26 +31,6 @@ public final class ProgramCut {
     /** The two halves of a cut program; the second takes what the first gives. */
     record Halves(StageProgram first, StageProgram second) {}
 
-    /**
-     * Between two layers.
-     *
-     * @param operation of the body that comes next
-     * @param carried what the operations from there on need of those before
-     */
-    public record Place(int operation, Slot carried) {}
-
-    /**
-     * @param layers before the place, 1 up to one less than the program has
-     * @throws IllegalArgumentException if more than one slot is needed after it
-     */
-    public Place placeBehind(int layers) {
-        List<Slot> carried = carriedInto(layers);
-        if (carried.size() > 1) {
-            throw new IllegalArgumentException("layer " + layers + " needs more than one slot of those before it");
-        }
-        return new Place(start(layers), carried.getFirst());
-    }
-
     /** The index of a layer's first operation. What precedes layer 0 counts with it, and what follows the last layer with that. */
     public int start(int layer) {
         if (layer == 0) {

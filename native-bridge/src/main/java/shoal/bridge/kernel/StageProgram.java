@@ -40,16 +40,7 @@ public record StageProgram(
         }
     }
 
-    public StageProgram(List<Slot> slots, Slot input, Slot output, List<Op> body, List<Op> head, CacheShape cache) {
-        this(slots, input, output, body, head, cache, List.of(), null, null);
-    }
-
-    /** The same with keys and values kept in that type. @throws IllegalArgumentException if heads do not fit it */
-    public StageProgram withCacheType(CacheType type) {
-        return withCacheFormat(CacheFormat.of(type));
-    }
-
-    /** The same for any format. */
+    /** The same with keys and values kept in that format. @throws IllegalArgumentException if heads do not fit it */
     public StageProgram withCacheFormat(CacheFormat format) {
         return new StageProgram(
                 slots, input, output, body, head, format.applyTo(cache), layerStarts, pictures, finalStates);

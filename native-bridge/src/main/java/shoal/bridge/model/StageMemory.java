@@ -19,11 +19,6 @@ public record StageMemory(long weightsBytes, long cacheBytesPerToken, long snaps
         this(weightsBytes, cacheBytesPerToken, 0);
     }
 
-    /** For a family whose layers all keep keys and values. */
-    public static StageMemory of(Gguf header, ModelConfig config, LayerRange range, CacheType cacheType) {
-        return of(header, new ModelLayout.Builder(config).attentionEverywhere().build(), range, cacheType);
-    }
-
     /** Reads the header of a whole model or of the shard that has the range. */
     public static StageMemory of(Gguf header, ModelLayout layout, LayerRange range, CacheType cacheType) {
         var places = new TensorPlaces(header);

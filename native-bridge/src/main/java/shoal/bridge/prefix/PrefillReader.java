@@ -75,13 +75,8 @@ public final class PrefillReader implements AutoCloseable {
 
     /**
      * @param blocks may block, or throw to end the prefill; a block's bytes are valid during the call
-     * @throws IllegalArgumentException if the model's heads do not fit that type
+     * @throws IllegalArgumentException if the model's heads do not fit that format
      */
-    public void read(int[] tokens, CacheType type, Consumer<PrefillMessage.Block> blocks) {
-        read(tokens, CacheFormat.of(type), blocks);
-    }
-
-    /** The same in any format. */
     public void read(int[] tokens, CacheFormat type, Consumer<PrefillMessage.Block> blocks) {
         memories.forEach(memory -> type.applyTo(memory.shape()));
         var outlet = new Outlet(type, blocks);

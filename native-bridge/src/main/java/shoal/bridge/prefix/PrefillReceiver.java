@@ -23,12 +23,7 @@ public final class PrefillReceiver {
 
     private PrefillReceiver() {}
 
-    /** Bytes that travel for so many tokens. @throws IllegalArgumentException if the model's heads do not fit that type */
-    public static long bytes(CacheShape shape, CacheType type, int tokens) {
-        return bytes(shape, CacheFormat.of(type), tokens);
-    }
-
-    /** The same in any format. */
+    /** Bytes that travel for so many tokens. @throws IllegalArgumentException if the model's heads do not fit that format */
     public static long bytes(CacheShape shape, CacheFormat type, int tokens) {
         CacheShape sent = type.applyTo(shape);
         return Math.ceilDiv(tokens, CacheShape.PAGE_POSITIONS) * sent.pageBytes() + sent.snapshotBytes();
@@ -39,11 +34,6 @@ public final class PrefillReceiver {
      *
      * @throws MalformedException if a block is not the one that is due
      */
-    public static void receive(SequenceMemory memory, int tokens, CacheType type, Blocks blocks) throws IOException {
-        receive(memory, tokens, CacheFormat.of(type), blocks);
-    }
-
-    /** The same in any format. */
     public static void receive(SequenceMemory memory, int tokens, CacheFormat type, Blocks blocks) throws IOException {
         CacheShape shape = memory.shape();
         try (Arena arena = Arena.ofConfined()) {

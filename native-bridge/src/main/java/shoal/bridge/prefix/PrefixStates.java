@@ -31,10 +31,6 @@ public final class PrefixStates {
 
     private PrefixStates() {}
 
-    public static String cacheName(CacheType type) {
-        return CacheFormat.of(type).label();
-    }
-
     /** What a file holds of each of these layers. */
     public static List<PrefixHeader.Part> parts(LayerRange layers, CacheShape shape) {
         return shape.parts().stream()

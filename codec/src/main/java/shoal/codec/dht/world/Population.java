@@ -98,10 +98,6 @@ public final class Population {
         return network.messagesSent();
     }
 
-    public long virtualSeconds() {
-        return Duration.ofNanos(simulation.nowNanos()).toSeconds();
-    }
-
     @Override
     public String toString() {
         return simulation.toString();

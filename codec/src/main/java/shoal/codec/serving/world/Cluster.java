@@ -61,18 +61,6 @@ public final class Cluster {
             int takeovers,
             Duration virtualTime,
             Set<Object> reached) {
-        /** @deprecated An outcome also tells what was reached. */
-        @Deprecated
-        public Outcome(
-                long seed,
-                @Nullable String violation,
-                List<String> story,
-                int answers,
-                int faults,
-                int takeovers,
-                Duration virtualTime) {
-            this(seed, violation, story, answers, faults, takeovers, virtualTime, Set.of());
-        }
     }
 
     final Simulation simulation;

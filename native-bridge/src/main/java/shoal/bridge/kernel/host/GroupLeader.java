@@ -114,21 +114,12 @@ public final class GroupLeader implements AutoCloseable {
         return new GroupLeader((HostStage) stage, deal, forced, serves);
     }
 
-    /** The same for all steps. */
-    public static GroupLeader of(CompiledStage stage, Deal deal, boolean forced) {
-        return of(stage, deal, forced, Serves.ALL);
-    }
-
     /**
      * Replaces the mesh, which it owns from now on. The helpers' caches must be empty.
      *
+     * @param begins is called on the computing thread before each batch that helpers take part in
      * @param lost is called on the computing thread if the mesh breaks during a batch
      */
-    public void use(Mesh mesh, Consumer<MeshException> lost) {
-        use(mesh, _ -> {}, lost);
-    }
-
-    /** @param begins is called on the computing thread before each batch that helpers take part in */
     public synchronized void use(Mesh mesh, Consumer<Division> begins, Consumer<MeshException> lost) {
         var mirrors = new HashMap<Integer, CacheMirror>();
         for (int rank = 1; rank < deal.members(); rank++) {
@@ -166,10 +157,6 @@ public final class GroupLeader implements AutoCloseable {
     /** The format of the helpers' caches too. */
     public CacheFormat cacheFormat() {
         return CacheFormat.of(stage.cache().shape());
-    }
-
-    public CacheType cacheType() {
-        return stage.cache().shape().type();
     }
 
     /** Whether this helper is on a mesh that still works. */

@@ -30,9 +30,6 @@ public final class Channels {
 
     /** The emitted text. At least one of the two parts is empty. */
     public record Words(String answer, String thought) {
-        public boolean isEmpty() {
-            return answer.isEmpty() && thought.isEmpty();
-        }
     }
 
     /** Takes the next piece of the reply, and returns what can be emitted now. */

@@ -96,15 +96,6 @@ public final class ChatTemplate {
     }
 
     /**
-     * Returns the part of a reply that goes into the conversation. That excludes the reasoning in its {@link Channels},
-     * which gpt-oss' template rejects there.
-     */
-    public static String content(String reply) {
-        var channels = new Channels();
-        return channels.next(reply).answer() + channels.end().answer();
-    }
-
-    /**
      * The prompt of a conversation as programs send it, for the model to answer. {@link ChatEncoder} gives its tokens.
      *
      * @throws TemplateException as {@link #render} does

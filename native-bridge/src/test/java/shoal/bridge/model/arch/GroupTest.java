@@ -150,7 +150,7 @@ class GroupTest {
                 threads.add(
                         Thread.ofPlatform().daemon().start(() -> helper.serve(mesh, stage.contextLength(), _ -> {})));
             }
-            leader.use(meshes.getFirst(), _ -> losses++);
+            leader.use(meshes.getFirst(), _ -> {}, _ -> losses++);
         }
 
         @Override

@@ -112,18 +112,24 @@ class ChatTemplateTest {
                         "Two <|channel|>s",
                         "Two <|channel|>s")
                 .forEach((reply, content) -> {
-                    assertEquals(content, ChatTemplate.content(reply));
+                    assertEquals(content, answerOf(reply));
                     String prompt = template.render(
                             List.of(
                                     Map.of("role", "user", "content", "2 + 2?"),
-                                    Map.of("role", "assistant", "content", ChatTemplate.content(reply)),
+                                    Map.of("role", "assistant", "content", answerOf(reply)),
                                     Map.of("role", "user", "content", "Sure?")),
                             null,
                             true,
                             Map.of());
                     assertTrue(prompt.contains("<|channel|>final<|message|>" + content + "<|end|>"), prompt);
                 });
-        assertEquals(call, ChatTemplate.content(thought + "<|end|><|start|>assistant" + call));
+        assertEquals(call, answerOf(thought + "<|end|><|start|>assistant" + call));
+    }
+
+    /** The part of a reply that goes into the conversation. gpt-oss' template rejects the reasoning there. */
+    private static String answerOf(String reply) {
+        var channels = new Channels();
+        return channels.next(reply).answer() + channels.end().answer();
     }
 
     @Test

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import shoal.codec.wire.Overlays;
+import shoal.codec.models.ModelList;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpClient;
@@ -100,7 +102,7 @@ final class NamesTest {
                 () -> state,
                 () -> presets.entrySet().stream()
                         .map(each ->
-                                new SwarmModel(each.getKey(), each.getValue(), null, null, null, Instant.EPOCH, true))
+                                new SwarmModel(each.getKey(), each.getValue(), null, null, null, Instant.EPOCH, true, ModelList.nameOf(each.getKey(), each.getValue()), Overlays.NONE))
                         .toList());
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started = start;

@@ -1,5 +1,6 @@
 package shoal.verticles.cli;
 
+import shoal.codec.group.Serves;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -38,10 +39,8 @@ final class LossyGroup {
                         file, Architectures.config(file.header()).allLayers(), StageSettings.of(kernels))) {
             float[] alone = generate(stage);
             MeshPort.Seat seat = port.seat(Hash256.ZERO, 1);
-            GroupLeader leader = GroupLeader.of(stage.compiled(), Deal.even(2), true);
-            leader.use(
-                    port.seat(Hash256.ZERO, 0).link(Set.of(), Map.of(1, new Endpoint("127.0.0.1", port.port()))),
-                    Throwable::printStackTrace);
+            GroupLeader leader = GroupLeader.of(stage.compiled(), Deal.even(2), true, Serves.ALL);
+            leader.use(port.seat(Hash256.ZERO, 0).link(Set.of(), Map.of(1, new Endpoint("127.0.0.1", port.port()))), _ -> {}, Throwable::printStackTrace);
             Mesh mesh = seat.link(Set.of(0), Map.of());
             HelperStage helper = kernels.helper(
                     Architectures.program(file, stage.range(), StageSettings.of(kernels)),

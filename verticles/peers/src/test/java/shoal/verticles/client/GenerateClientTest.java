@@ -112,7 +112,7 @@ class GenerateClientTest {
 
     private static void tellAll(FrameStream stream, int... tokens) {
         tell(stream, tokens);
-        stream.send(new Frame.GenerationDone(Frame.StopReason.LENGTH, "", 1, 2));
+        stream.send(new Frame.GenerationDone(Frame.StopReason.LENGTH, "", 1, 2, true));
         stream.end();
     }
 

@@ -23,7 +23,7 @@ public final class MemberFuzz implements Fuzzed {
             new Charter("home", "shoal", false, addresses, addresses, List.of("m.gguf"), 9),
             new Member(1, owner.id(), "owner", Right.COORDINATE, true, true, addresses));
     private final Ledger ledger =
-            Ledger.EMPTY.issue(new Invitation(Hash256.sha256(ticket.duplicate()), Right.COMPUTE, 0, 100, 1), owner);
+            Ledger.EMPTY.issue(new Invitation(Hash256.sha256(ticket.duplicate()), Right.COMPUTE, 0, 100, 1, true), owner);
 
     @Override
     public List<byte[]> seeds() {
@@ -69,7 +69,7 @@ public final class MemberFuzz implements Fuzzed {
     private void redeem(Frame frame) {
         try {
             if (frame instanceof Frame.Redeem wish) {
-                ledger.redeem(wish, machine.id(), roster, 1, 2);
+                ledger.redeem(wish, machine.id(), true, roster, 1, 2);
             }
         } catch (NotAdmittedException declared) {
             // The ticket is another.

@@ -28,11 +28,6 @@ public final class TemplateException extends RuntimeException {
         return line != 0 ? this : new TemplateException(reason, where, raisedByTemplate);
     }
 
-    /** Without the line. */
-    public String reason() {
-        return reason;
-    }
-
     /** Whether the template called raise_exception: its author's words about the conversation, not a fault of the template. */
     public boolean raisedByTemplate() {
         return raisedByTemplate;

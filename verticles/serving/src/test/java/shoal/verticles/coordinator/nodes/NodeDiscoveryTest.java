@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.Map;
+import shoal.codec.wire.ActivationType;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -76,21 +78,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         }
 
         String reply(int cores) {
-            var capabilities = new Result.Capabilities(
-                    null,
-                    null,
-                    id,
-                    "node",
-                    "test",
-                    List.of(),
-                    List.of(),
-                    cores,
-                    cores,
-                    "scalar",
-                    0,
-                    endpoint.contact(),
-                    List.of(),
-                    List.of());
+            var capabilities = new Result.Capabilities(null, null, id, "node", "test", List.of(), List.of(), cores, cores, "scalar", 0, endpoint.contact(), List.of(), List.of(), ActivationType.BASELINE, false, List.of(), "", List.of(), null, false, false, Map.of());
             return EnvelopeCodec.write(new Envelope.Success("GET_CAPABILITIES", "1", capabilities));
         }
     }
