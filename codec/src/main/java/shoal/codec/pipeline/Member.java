@@ -7,7 +7,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 
 /**
- * What {@link Upkeep} knows of a node.
+ * What {@link PlacementReconciler} knows of a node.
  *
  * @param memoryBytes what it has for this model
  * @param pinned the only shard that it wants to run, or null

@@ -64,17 +64,17 @@ record PipelineSetupOutcomes(
         } else if (routes.serving != null) {
             turn.note(true, "layers stay where they are: " + why);
             turn.add(new UpkeepEffect.Watch(Set.copyOf(routes.serving.nodes())));
-            routes.retryNanos = turn.after(Upkeep.RETRY);
+            routes.retryNanos = turn.after(PlacementReconciler.RETRY);
         } else if (!failed.outdated && !failed.moves) {
             if (!why.equals(failures.why())) {
-                turn.note(true, Upkeep.retryNotice(why));
+                turn.note(true, PlacementReconciler.retryNotice(why));
             }
             failures.add(failed, why, impossible);
             if (routes.interrupted != null && failures.lacksMemory()) {
                 turn.tellWaiting(
                         "the swarm waits for a node to join: those that are left cannot hold the model. Start a node.");
             }
-            routes.retryNanos = turn.after(Upkeep.RETRY);
+            routes.retryNanos = turn.after(PlacementReconciler.RETRY);
         }
     }
 

@@ -2,6 +2,7 @@ package shoal.codec.pipeline;
 
 import static shoal.codec.pipeline.ReconcileContext.NEVER;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -36,12 +37,20 @@ import shoal.codec.wire.ErrorCode;
  * <p>In the last two rows the old way serves until the new one is proven. Between jobs, {@link #tend} has idle nodes load spares,
  * releases draining nodes, and starts the next job. Answers to abandoned jobs are known by their tickets and epochs.
  *
- * <p>The queries that {@link Upkeep} has too are explained there.
- *
  * <p>This class hands each event to the part that it concerns. {@link PipelinePlanPhase}, {@link PipelineLoadPhase} and {@link PipelineCanaryPhase} have the
  * phases, and {@link PipelineSetupOutcomes} the end; each calls only those after it.
  */
 public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEffect> {
+    public static final Duration RETRY = Duration.ofSeconds(1);
+
+    /**
+     * @param nodes how many nodes to wait for before the first placement
+     * @param spares whether idle nodes load spare layers
+     * @param placedFor as {@link PlacementPlanner.Question#sequences}; null to follow the demand
+     */
+    public record Settings(
+            int nodes, boolean spares, @Nullable Integer placedFor) {}
+
     private final NodeRegistry registry = new NodeRegistry();
     private final PlacementFailures failures = new PlacementFailures();
     private final ReconcileContext turn;
@@ -59,7 +68,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
      * @param answers a gauge of the answers that run or wait
      * @param prefillsLongPrompt whether a move now would interrupt much work
      */
-    public PlacementReconciler(Upkeep.Settings settings, IntSupplier answers, BooleanSupplier prefillsLongPrompt) {
+    public PlacementReconciler(Settings settings, IntSupplier answers, BooleanSupplier prefillsLongPrompt) {
         turn = new ReconcileContext(answers, prefillsLongPrompt);
         routes = new PipelineRouteState(turn, settings.nodes());
         layers = new LayerLoadController(turn, registry, routes, settings.spares());
@@ -72,14 +81,23 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
                 turn, registry, routes, layers, failures, room, rebalancing, loading, canaryPhase, outcomes);
     }
 
+    /** The log line for a failure that is tried again after {@link #RETRY}. */
+    public static String retryNotice(String why) {
+        return "not ready: " + why + (why.endsWith(".") ? "" : ".") + " Trying again every " + RETRY.toMillis()
+                + " ms.";
+    }
+
+    /** Returns the route that is ready now, or null. */
     public @Nullable Way ready() {
         return routes.draining ? null : routes.serving;
     }
 
+    /** Returns the route that accepts requests, because it is ready or a failover is under way; otherwise null. */
     public @Nullable Way accepting() {
         return routes.serving != null || routes.draining ? ready() : routes.interrupted;
     }
 
+    /** Explains in a sentence why no route is ready. */
     public String whyNotReady() {
         if (!awaited().isEmpty()) {
             return awaited() + ".";
@@ -89,12 +107,14 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
                 hasFoundRoom ? null : failures.why(), "it waits for " + routes.waitingFor + ".");
     }
 
+    /** Tells of the load that the next route waits for, as a sentence without a full stop; empty if there is none. */
     public String awaited() {
         return routes.job == null || routes.job.phase != Phase.LOADING || repeatsFailure()
                 ? ""
                 : layers.stageLoads().describe(routes.job.awaited);
     }
 
+    /** When the work on the next route last made progress: bytes came, layers were opened, or a stage computed. */
     public long advancedNanos() {
         return routes.advancedNanos();
     }
@@ -104,6 +124,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         return failures.wasLoad() && advancedNanos() <= turn.nowNanos() - 2 * PipelineLoadPhase.LOOK_AT_LOADS.toNanos();
     }
 
+    /** Returns whether another node must join first, because the nodes are too few or have too little memory. */
     public boolean waitsForNodes() {
         return working
                 && ready() == null
@@ -117,14 +138,17 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         return registry.working().stream().map(Member::id).toList();
     }
 
+    /** Whether the last attempt found too little memory, and the present one has found no more. */
     public boolean lacksMemory() {
         return isStuck() && failures.lacksMemory();
     }
 
+    /** Whether it plans anew only because another model has taken a node's memory first. */
     public boolean wasOutrun() {
         return failures.wasOutrun() && (routes.job == null || routes.job.phase != Phase.GATHERING);
     }
 
+    /** Whether no route is in sight, as opposed to one whose layers are loading. */
     public boolean isStuck() {
         return working
                 && ready() == null
@@ -138,22 +162,27 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         return routes.job != null && routes.job.phase == Phase.PLANNING;
     }
 
+    /** Returns the newest epoch that this or another coordinator has issued. */
     public Epoch epoch() {
         return canaryPhase.newestEpoch();
     }
 
+    /** Returns the number of concurrent sequences that the placement is optimised for. */
     public int sequences() {
         return rebalancing.sequences();
     }
 
+    /** The context that the planner found room for; 0 before the model is known. A node's own setting may allow less. */
     public int plannedContext() {
         return layers.isModelKnown() ? layers.inventory().context() : 0;
     }
 
+    /** Whether only the memory of the stages limits their context, so that another placement can lengthen it. */
     public boolean isBoundByMemory() {
         return room.isBoundByMemory();
     }
 
+    /** False once nothing has changed and nothing was asked for a while. */
     public boolean looksForBetter() {
         return rebalancing.deadlineNanos() != NEVER;
     }

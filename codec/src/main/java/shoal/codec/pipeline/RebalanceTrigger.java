@@ -42,7 +42,7 @@ final class RebalanceTrigger {
     private long sampleNanos;
     private long recoveredNanos = Long.MIN_VALUE;
 
-    /** @param placedFor as {@link Upkeep.Settings#placedFor} */
+    /** @param placedFor as {@link PlacementReconciler.Settings#placedFor} */
     RebalanceTrigger(
             ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, @Nullable Integer placedFor) {
         this.turn = turn;

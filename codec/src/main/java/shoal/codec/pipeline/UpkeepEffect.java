@@ -9,7 +9,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Urgency;
 
 /**
- * An action for the driver of {@link Upkeep}. An effect with a ticket must be answered by an input with that ticket.
+ * An action for the driver of {@link PlacementReconciler}. An effect with a ticket must be answered by an input with that ticket.
  */
 public sealed interface UpkeepEffect {
     /** Look for more nodes. */

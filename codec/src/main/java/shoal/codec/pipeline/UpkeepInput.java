@@ -8,7 +8,7 @@ import shoal.codec.command.Command;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.UncodedFailures;
 
-/** What can happen to {@link Upkeep}. */
+/** What can happen to {@link PlacementReconciler}. */
 public sealed interface UpkeepInput {
     /** The model is known; this comes once. @param cut its shards, or any first cut of an unsplit one */
     record Found(ModelParts parts, List<LayerRange> cut) implements UpkeepInput {}

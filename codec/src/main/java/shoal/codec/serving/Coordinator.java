@@ -26,10 +26,9 @@ import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Layout;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.Situation;
 import shoal.codec.pipeline.Succession;
-import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.Way;
@@ -44,11 +43,11 @@ import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 
 /**
- * All that a coordinator decides for one model. {@link Succession} says whether it leads, {@link Upkeep} which nodes compute, and the
+ * All that a coordinator decides for one model. {@link Succession} says whether it leads, {@link PlacementReconciler} which nodes compute, and the
  * {@link Engine} what becomes of each request. This class joins the three, so that the product and the cluster simulation run the same
  * wiring, and each of them adds only sockets, clocks and disks.
  *
- * <p>A leader gives work only to nodes that back it. To {@link Upkeep}, a node that backs a rival does not exist. So a coordinator
+ * <p>A leader gives work only to nodes that back it. To {@link PlacementReconciler}, a node that backs a rival does not exist. So a coordinator
  * that leads by mistake, on its own side of a partition or just after its sleep, disturbs no other's requests before it steps down.
  *
  * <p>A standby has no engine. It copies the leader's {@link Journal}, which tells it where the layers are.
@@ -79,7 +78,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     /** @param warmUp null for none */
     public record Settings(
             EngineSettings engine,
-            Upkeep.Settings placement,
+            PlacementReconciler.Settings placement,
             @Nullable WarmUp warmUp) {}
 
     private final Settings settings;
@@ -87,7 +86,6 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private final Journal journal = new Journal();
     private final AdmissionPause pause = new AdmissionPause();
     private final Succession succession;
-    private final Upkeep upkeep;
     private final PlacementReconciler reconciler;
     private final NestedStateMachine<Succession.Input, Succession.Effect> election;
     private final NestedStateMachine<UpkeepInput, UpkeepEffect> placement;
@@ -98,7 +96,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private final Set<NodeId> leaving = new HashSet<>();
 
-    /** The nodes that {@link Upkeep} knows. */
+    /** The nodes that {@link PlacementReconciler} knows. */
     private final Set<NodeId> usable = new HashSet<>();
 
     /** The pipelines of the route in use and of the one that is tried. */
@@ -145,12 +143,11 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         this.settings = settings;
         this.world = world;
         succession = new Succession(world.self().id());
-        upkeep = new Upkeep(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
-        reconciler = upkeep.reconciler();
+        reconciler = new PlacementReconciler(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
         reconciler.spareReplicas(node -> engine != null && engine.replicas().occupies(node));
         reconciler.preferAlike(world::computeAlike);
         election = new NestedStateMachine<>(succession, () -> nowNanos, this::carryOut);
-        placement = new NestedStateMachine<>(upkeep, () -> nowNanos, this::carryOut);
+        placement = new NestedStateMachine<>(reconciler, () -> nowNanos, this::carryOut);
     }
 
     public Duty duty(long now) {
@@ -179,10 +176,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (engine == null) {
             return succession.leader() == null ? Runner.State.STARTING : Runner.State.STANDS_BY;
         }
-        if (upkeep.lacksMemory() && couldFit.getAsBoolean()) {
+        if (reconciler.lacksMemory() && couldFit.getAsBoolean()) {
             return Runner.State.LACKS_ROOM;
         }
-        if (upkeep.isStuck() && knowsAll && !upkeep.wasOutrun() && !isMeetingNodes()) {
+        if (reconciler.isStuck() && knowsAll && !reconciler.wasOutrun() && !isMeetingNodes()) {
             return Runner.State.STUCK;
         }
         return accepting() != null ? Runner.State.READY : Runner.State.LOADING;
@@ -190,17 +187,17 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     /** A node that has just come may not have granted its lease yet, or the plan with it is still being made. */
     private boolean isMeetingNodes() {
-        return nowNanos < meetsUntilNanos && (!usable.containsAll(nodes.keySet()) || upkeep.isPlanning());
+        return nowNanos < meetsUntilNanos && (!usable.containsAll(nodes.keySet()) || reconciler.isPlanning());
     }
 
     /** The pipeline that stands, or null. */
     public @Nullable Pipeline ready() {
-        return pipelineOf(upkeep.ready());
+        return pipelineOf(reconciler.ready());
     }
 
     /** The pipeline that stands or is being replaced; null while requests are refused. */
     public @Nullable Pipeline accepting() {
-        return pipelineOf(upkeep.accepting());
+        return pipelineOf(reconciler.accepting());
     }
 
     private @Nullable Pipeline pipelineOf(@Nullable Way route) {
@@ -216,12 +213,12 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                             ? "its model's working coordinator, and is still looking for it."
                             : "coordinator " + leader.toShortHex() + ".");
         }
-        return "the swarm is not ready: " + upkeep.whyNotReady();
+        return "the swarm is not ready: " + reconciler.whyNotReady();
     }
 
     /** What requests wait for, and for how long, as a sentence without a full stop; empty if nothing is on its way. */
     public String awaited() {
-        return ready() == null || engine == null ? upkeep.awaited() : engine.awaited();
+        return ready() == null || engine == null ? reconciler.awaited() : engine.awaited();
     }
 
     /** The positions that a placement should hold for the answers that run or wait, and for the next turns of recent ones. */
@@ -239,7 +236,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 ? Integer.MAX_VALUE
                 : Math.max(
                         engine.contextLength(),
-                        world.longestContext() > engine.contextLength() && upkeep.isBoundByMemory()
+                        world.longestContext() > engine.contextLength() && reconciler.isBoundByMemory()
                                 ? world.longestContext()
                                 : 0);
     }
@@ -264,8 +261,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     }
 
     /** For queries. */
-    public Upkeep upkeep() {
-        return upkeep;
+    public PlacementReconciler reconciler() {
+        return reconciler;
     }
 
     /** For queries. */
@@ -403,8 +400,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
             placement.feed(new UpkeepInput.Outgrown());
         }
-        if (upkeep.advancedNanos() != advancedNanos) {
-            advancedNanos = upkeep.advancedNanos();
+        if (reconciler.advancedNanos() != advancedNanos) {
+            advancedNanos = reconciler.advancedNanos();
             tellEngine(new EngineInput.Advanced());
             if (ready() == null) {
                 takesOverUntilNanos = now + TAKE_OVER_NANOS;
@@ -749,7 +746,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             placement.feed(new UpkeepInput.NotPassed(route.epoch(), "a machine that was given layers is gone."));
             return;
         }
-        Way taken = upkeep.accepting();
+        Way taken = reconciler.accepting();
         pipelines.keySet().removeIf(epoch -> taken == null || !epoch.equals(taken.epoch()));
         pipelines.put(route.epoch(), pipeline);
         action.accept(pipeline);

@@ -16,7 +16,7 @@ public sealed interface CoordinatorEffect
                 CoordinatorEffect.Leads,
                 CoordinatorEffect.SteppedDown,
                 CoordinatorEffect.Ready {
-    /** Plans, loads and heartbeats. The coordinator carries out the effects of {@link Upkeep} that concern pipelines itself. */
+    /** Plans, loads and heartbeats. The coordinator carries out the effects of {@link PlacementReconciler} that concern pipelines itself. */
     record Placement(UpkeepEffect effect) implements CoordinatorEffect {}
 
     /** Ask each of the model's other coordinators for its journal, unless that stream is open. */

@@ -26,7 +26,7 @@ final class GrowingSwarmTest {
     private static final Privacy FIRST_NODE_ALONE = new Privacy(Set.of(UpkeepWorld.id(0)), Set.of(0, LAYERS - 1));
 
     private static UpkeepWorld alone(long memory, Privacy privacy) {
-        var world = new UpkeepWorld(1, LAYERS, false, new Upkeep.Settings(1, true, null), privacy);
+        var world = new UpkeepWorld(1, LAYERS, false, new PlacementReconciler.Settings(1, true, null), privacy);
         world.join(memory);
         world.run(5);
         world.answers(1);
@@ -57,7 +57,7 @@ final class GrowingSwarmTest {
                 1,
                 LAYERS,
                 false,
-                new Upkeep.Settings(1, false, null),
+                new PlacementReconciler.Settings(1, false, null),
                 Privacy.NONE,
                 layers -> CutCosts.even(layers, 1, 1024));
         Node first = world.join(2400);
@@ -87,7 +87,7 @@ final class GrowingSwarmTest {
                 1,
                 LAYERS,
                 false,
-                new Upkeep.Settings(2, false, null),
+                new PlacementReconciler.Settings(2, false, null),
                 Privacy.NONE,
                 layers -> CutCosts.even(layers, 1, 1024));
         Node first = world.join(100_000);
@@ -196,7 +196,7 @@ final class GrowingSwarmTest {
 
     @Test
     void aNodeThatKeepsRefusingForItsMemoryMakesTheSwarmWaitForAnother() {
-        var world = new UpkeepWorld(1, 4, false, new Upkeep.Settings(1, false, null), Privacy.NONE);
+        var world = new UpkeepWorld(1, 4, false, new PlacementReconciler.Settings(1, false, null), Privacy.NONE);
         world.join(MODEL).occupied = MODEL;
         world.run(30);
         assertTrue(world.upkeep.waitsForNodes(), world.upkeep::whyNotReady);

@@ -21,7 +21,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.UpkeepWorld.Node;
 import shoal.codec.sim.SeedSource;
 
-/** Machines die, freeze, leave and are removed in virtual time, and {@link Upkeep} keeps the answers going. */
+/** Machines die, freeze, leave and are removed in virtual time, and {@link PlacementReconciler} keeps the answers going. */
 @Tag("serving-seeds")
 final class SelfHealingTest {
     private static final int NODES = 10;
@@ -32,7 +32,7 @@ final class SelfHealingTest {
 
     private static UpkeepWorld swarm(long seed, int nodes, int shards) {
         var world = new UpkeepWorld(
-                seed, shards, true, new Upkeep.Settings(nodes, true, PlacementPlanner.MANY), Privacy.NONE);
+                seed, shards, true, new PlacementReconciler.Settings(nodes, true, PlacementPlanner.MANY), Privacy.NONE);
         IntStream.range(0, nodes).forEach(_ -> world.join(NODE_MEMORY));
         world.run(10);
         assertTrue(world.serves(), "seed " + seed);
@@ -132,7 +132,7 @@ final class SelfHealingTest {
     @ParameterizedTest
     @SeedSource(value = 50, quick = 10)
     void aSuspectIsNotLeftOutForEver(long seed) {
-        var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(4, false, null), Privacy.NONE);
+        var world = new UpkeepWorld(seed, 8, false, new PlacementReconciler.Settings(4, false, null), Privacy.NONE);
         var memories = new ArrayList<>(List.of(300, 300, 500, 500));
         Collections.shuffle(memories, world.random);
         memories.forEach(memory -> world.join(memory).context = memory == 300 ? 100 : 0);
@@ -145,7 +145,7 @@ final class SelfHealingTest {
     @ParameterizedTest
     @SeedSource(value = 50, quick = 10)
     void aNodeThatCannotLoadDoesNotKeepTheOthersFromServing(long seed) {
-        var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(2, false, null), Privacy.NONE);
+        var world = new UpkeepWorld(seed, 8, false, new PlacementReconciler.Settings(2, false, null), Privacy.NONE);
         world.join(800).diskIsFull = true;
         world.join(800).distanceNanos = 30_000_000;
         world.simulation.runUntil(world::serves, Duration.ofSeconds(10));
@@ -178,7 +178,7 @@ final class SelfHealingTest {
 
     @Test
     void aNodeThatIsTooOldIsNamed() {
-        var world = new UpkeepWorld(1, 2, true, new Upkeep.Settings(1, true, null), Privacy.NONE);
+        var world = new UpkeepWorld(1, 2, true, new PlacementReconciler.Settings(1, true, null), Privacy.NONE);
         world.join(NODE_MEMORY).unfit = "Shoal on node 1 is too old";
         world.run(1);
         assertEquals("it waits for a node to join, and has 0; Shoal on node 1 is too old.", world.upkeep.whyNotReady());
@@ -205,7 +205,7 @@ final class SelfHealingTest {
     void whateverHappensTheSwarmServesAgainOnceItCan(long seed) {
         Set<NodeId> own = Set.of(UpkeepWorld.id(0), UpkeepWorld.id(1), UpkeepWorld.id(2));
         Privacy privacy = seed % 2 == 0 ? new Privacy(own, Set.of(0, 7)) : Privacy.NONE;
-        var world = new UpkeepWorld(seed, 8, false, new Upkeep.Settings(1, true, null), privacy);
+        var world = new UpkeepWorld(seed, 8, false, new PlacementReconciler.Settings(1, true, null), privacy);
         Node stays = world.join(250);
         for (int event = 0; event < 30; event++) {
             world.answers(world.random.nextInt(3) * world.random.nextInt(5));

@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What {@link Upkeep} does when other models come to its nodes. */
+/** What {@link PlacementReconciler} does when other models come to its nodes. */
 class SharedMemoryTest {
-    private final UpkeepWorld world = new UpkeepWorld(1, 4, false, new Upkeep.Settings(1, true, 1), Privacy.NONE);
+    private final UpkeepWorld world = new UpkeepWorld(1, 4, false, new PlacementReconciler.Settings(1, true, 1), Privacy.NONE);
 
     @BeforeEach
     void serveWithASpare() {

@@ -23,7 +23,7 @@ class SlowFailoverTest {
     private final NodeId first = new NodeId(Hash256.sha256(new byte[] {1}));
     private final NodeId second = new NodeId(Hash256.sha256(new byte[] {2}));
     private boolean readsLongPrompt;
-    private final Upkeep upkeep = new Upkeep(new Upkeep.Settings(1, false, 1), () -> 1, () -> readsLongPrompt);
+    private final PlacementReconciler upkeep = new PlacementReconciler(new PlacementReconciler.Settings(1, false, 1), () -> 1, () -> readsLongPrompt);
     private final List<UpkeepEffect> effects = new ArrayList<>();
     private long now;
 

@@ -28,7 +28,7 @@ class UpkeepTest {
     private long nowNanos;
     private long planTicket;
     private final List<Long> transfers = new ArrayList<>();
-    private Upkeep upkeep;
+    private PlacementReconciler upkeep;
 
     private String feed(UpkeepInput input) {
         var told = new ArrayList<Object>();
@@ -64,7 +64,7 @@ class UpkeepTest {
     }
 
     private void meet(boolean spares, long... memories) {
-        upkeep = new Upkeep(new Upkeep.Settings(2, spares, 1), () -> answers);
+        upkeep = new PlacementReconciler(new PlacementReconciler.Settings(2, spares, 1), () -> answers, () -> false);
         assertEquals(0, upkeep.plannedContext());
         feed(new UpkeepInput.Found(
                 new ModelParts(LAYERS, List.of(1000L, 1000L), CutCosts.even(LAYERS, 1, 1000), Privacy.NONE), LAYERS));

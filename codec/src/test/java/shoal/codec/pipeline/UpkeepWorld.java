@@ -55,7 +55,7 @@ final class UpkeepWorld extends PlainSurroundings {
 
     final Simulation simulation;
     final RandomGenerator random;
-    final Upkeep upkeep;
+    final PlacementReconciler upkeep;
     final List<Node> nodes = new ArrayList<>();
     final List<Way> used = new ArrayList<>();
 
@@ -191,7 +191,7 @@ final class UpkeepWorld extends PlainSurroundings {
     }
 
     /** @param split whether each layer is a shard file; otherwise the model is cut as the planner likes */
-    UpkeepWorld(long seed, int layers, boolean split, Upkeep.Settings settings, Privacy privacy) {
+    UpkeepWorld(long seed, int layers, boolean split, PlacementReconciler.Settings settings, Privacy privacy) {
         this(seed, layers, split, settings, privacy, _ -> CutCosts.NONE);
     }
 
@@ -200,7 +200,7 @@ final class UpkeepWorld extends PlainSurroundings {
             long seed,
             int layers,
             boolean split,
-            Upkeep.Settings settings,
+            PlacementReconciler.Settings settings,
             Privacy privacy,
             Function<List<LayerRange>, CutCosts> costs) {
         simulation = Simulation.of(seed);
@@ -215,7 +215,7 @@ final class UpkeepWorld extends PlainSurroundings {
                 new Scheduler.Settings(1, 64, 64, 0, Duration.ofMinutes(1)),
                 new EngineSettings.Auditing(false, 8, false));
         coordinator = new Coordinator(new Coordinator.Settings(engine, settings, null), this);
-        upkeep = coordinator.upkeep();
+        upkeep = coordinator.reconciler();
         driver = simulation.drive(coordinator, new EngineInput.Tick(), this::carryOut);
         feed(new UpkeepInput.Found(parts, split ? ranges : List.of(new LayerRange(0, layers - 1))));
         driver.feed(new CoordinatorInput.Election(new Succession.Input.Begin(true)));

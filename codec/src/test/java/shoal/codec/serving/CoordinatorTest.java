@@ -19,7 +19,7 @@ import shoal.codec.pipeline.Member;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.Privacy;
 import shoal.codec.pipeline.Succession;
-import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.residency.CoordinatorCard;
@@ -35,7 +35,7 @@ class CoordinatorTest extends ScriptedNodes {
     private final Coordinator coordinator = new Coordinator(
             new Coordinator.Settings(
                     SETTINGS,
-                    new Upkeep.Settings(1, false, 1),
+                    new PlacementReconciler.Settings(1, false, 1),
                     new Coordinator.WarmUp(List.of(3, 4), Long.MAX_VALUE, Duration.ofSeconds(4))),
             this);
 

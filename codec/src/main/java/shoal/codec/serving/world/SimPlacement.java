@@ -121,7 +121,6 @@ final class SimPlacement implements SimHeartbeat.Listener {
                     known.put(node, member);
                     coordinator
                             .state
-                            .upkeep()
                             .reconciler()
                             .speeds()
                             .probed(node.id, model.hardware(node).weights());
@@ -178,7 +177,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
     @Override
     public Supplier<Runnable> question(SimHost node, boolean answers) {
         Frame.AskLease ask = coordinator.state.askLease(answers, host.process().nowNanos());
-        Epoch own = coordinator.state.upkeep().epoch();
+        Epoch own = coordinator.state.reconciler().epoch();
         return () -> {
             SimNode asked = model.node(node);
             asked.epoch = own.compareTo(asked.epoch) > 0 ? own : asked.epoch;
@@ -190,7 +189,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 if (!leavesAlone(node) && !isLost(node)) {
                     coordinator.feed(new CoordinatorInput.Election(new Succession.Input.Reported(node.id, lease)));
                 }
-                if (newest.compareTo(coordinator.state.upkeep().epoch()) > 0) {
+                if (newest.compareTo(coordinator.state.reconciler().epoch()) > 0) {
                     feed(new UpkeepInput.HeardOf(newest));
                 }
             };

@@ -59,7 +59,7 @@ final class SimPlanner {
         try {
             PlacementPolicy.Move move =
                     policy(wish.way().cut(), wish.sequences(), null).improve(wish.way(), situation(state));
-            state.upkeep().reconciler().propose(wish.ticket(), move.layout());
+            state.reconciler().propose(wish.ticket(), move.layout());
             return move.planned(wish.ticket(), searchNanos());
         } catch (PlacementPlanner.NoPlacementException crowdedOut) {
             return new UpkeepInput.NotPlanned(wish.ticket(), String.valueOf(crowdedOut.getMessage()), true);

@@ -129,8 +129,8 @@ final class SimResidency {
                     MachineShortage.toList(
                             host.id,
                             load,
-                            own.state.upkeep().reconciler().waitsForNodes(),
-                            own.state.upkeep().reconciler().workingNodes()),
+                            own.state.reconciler().waitsForNodes(),
+                            own.state.reconciler().workingNodes()),
                     "",
                     card(own, host));
             if (!now.equals(told)) {

@@ -209,7 +209,7 @@ class LayoutSimTest {
                 () -> answers.stream().allMatch(each -> each.tokens.size() > 300), "the answers do not begin");
         assertEquals(
                 count / 3,
-                clients.leader().upkeep().reconciler().layout().replicas().size() + 1);
+                clients.leader().reconciler().layout().replicas().size() + 1);
         double pause = pauseAfterKilling(host, clients);
         assertTrue(pause < 5, () -> pause + " s\n" + clients.story("layers|serves with|replica|lost"));
     }

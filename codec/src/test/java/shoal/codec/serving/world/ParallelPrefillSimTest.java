@@ -104,13 +104,13 @@ class ParallelPrefillSimTest {
     void anHourOfWifiCostsNoMachineAndMovesNoLayer() {
         SimClients clients = swarm(List.of(DESK, DESK, DESK));
         Coordinator leader = clients.leader();
-        Epoch first = leader.upkeep().epoch();
+        Epoch first = leader.reconciler().epoch();
         for (int turn = 0;
                 clients.cluster.simulation.nowNanos() < Duration.ofHours(1).toNanos();
                 turn++) {
             await(clients.ask(text(turn, 3_000), 3));
         }
-        assertEquals(first, leader.upkeep().epoch());
+        assertEquals(first, leader.reconciler().epoch());
         assertEquals(
                 List.of(),
                 clients.cluster.outcome(null).story().stream()

@@ -16,7 +16,7 @@ import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Offloading;
 import shoal.codec.pipeline.Scheduler;
-import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.Way;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineSettings;
@@ -86,7 +86,7 @@ record CoordinatorLookups(
                         profile.audit().hold()));
         return new Coordinator.Settings(
                 engine,
-                new Upkeep.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()),
+                new PlacementReconciler.Settings(wishes.nodes(), wishes.spares(), wishes.placedForOrNull()),
                 embedder != null
                         ? null
                         : new Coordinator.WarmUp(

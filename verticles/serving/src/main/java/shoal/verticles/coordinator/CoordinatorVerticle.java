@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.Succession;
-import shoal.codec.pipeline.Upkeep;
+import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.Runner;
@@ -277,10 +277,10 @@ public final class CoordinatorVerticle extends VerticleBase {
                     }
                     String reason = String.valueOf(failure.getMessage());
                     if (driver.troubled(reason)) {
-                        LOG.warn("{}", Upkeep.retryNotice(reason));
+                        LOG.warn("{}", PlacementReconciler.retryNotice(reason));
                         loading.report();
                     }
-                    vertx.setTimer(Upkeep.RETRY.toMillis(), _ -> findModel());
+                    vertx.setTimer(PlacementReconciler.RETRY.toMillis(), _ -> findModel());
                 });
     }
 
@@ -317,7 +317,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         vertx.setPeriodic(1000, _ -> {
             boolean rests = driver.state() instanceof Coordinator state
                     && state.ready() != null
-                    && !state.upkeep().looksForBetter();
+                    && !state.reconciler().looksForBetter();
             if (!rests || cache.isWaiting() || ++restSeconds % REVIEW_SECONDS_AT_REST == 0) {
                 cache.review();
                 upkeep.reviewContext();

@@ -267,12 +267,12 @@ final class ModelStateReporter {
                 MachineShortage.toList(
                         peers.nodeId(),
                         now,
-                        state.upkeep().reconciler().waitsForNodes(),
-                        state.upkeep().reconciler().workingNodes()),
+                        state.reconciler().waitsForNodes(),
+                        state.reconciler().workingNodes()),
                 now == Runner.State.LOADING
-                        ? state.upkeep().awaited()
+                        ? state.reconciler().awaited()
                         : now == Runner.State.STUCK
-                                ? state.upkeep().whyNotReady().replaceFirst("\\.$", "")
+                                ? state.reconciler().whyNotReady().replaceFirst("\\.$", "")
                                 : "",
                 state.card(peers.nodeId(), model.name(), facts, StateMachineDriver.nowNanos())
                         .withGpuBytes(state.ready() instanceof Pipeline pipeline ? gpuBytes(model, pipeline) : 0));

@@ -142,7 +142,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         var reviews = new BackoffTimer(vertx, GROUPS_MILLIS, GROUPS_REST_MILLIS, () -> {
             groups.review();
             return driver.state() instanceof Coordinator state
-                    && (state.upkeep().looksForBetter() || !groups.formed().isEmpty());
+                    && (state.reconciler().looksForBetter() || !groups.formed().isEmpty());
         });
         bus.listen(BusAddresses.BUSY, _ -> reviews.wake());
         bus.listen(BusAddresses.MILESTONE, _ -> reviews.wake());
@@ -188,7 +188,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     private Epoch epoch() {
-        return driver.state() == null ? new Epoch(0) : state().upkeep().epoch();
+        return driver.state() == null ? new Epoch(0) : state().reconciler().epoch();
     }
 
     int longestContext() {
@@ -233,7 +233,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         return through == null
                 ? null
                 : TensorParallelPlanning.Layout.of(
-                        known(), through, state().upkeep().sequences());
+                        known(), through, state().reconciler().sequences());
     }
 
     /** How layers would be placed now, and what each node is worth. @throws CommandException if the model is not known yet */
@@ -242,7 +242,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         if (known == null) {
             throw new CommandException(driver.whyNotReady());
         }
-        int count = sequences == null ? state().upkeep().sequences() : sequences;
+        int count = sequences == null ? state().reconciler().sequences() : sequences;
         return members.refresh()
                 .compose(_ -> placing.plan(known, members.working(), count, false, true))
                 .compose(planned -> report(planned, count))
@@ -252,7 +252,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     /** Adds the pipelines that the present load has, if there is one. */
     private Future<Map<String, Object>> withLoad(ServedModel known, Map<String, Object> report) {
-        if (!(state().upkeep().ready() instanceof Way now)) {
+        if (!(state().reconciler().ready() instanceof Way now)) {
             return Future.succeededFuture(report);
         }
         return placing.forecast(known, members.working(), now, situation()).map(forecast -> {
@@ -544,7 +544,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     private PlacementReconciler reconciler() {
-        return state().upkeep().reconciler();
+        return state().reconciler();
     }
 
     /** Null until the model is known. */

@@ -79,8 +79,8 @@ final class RemoteImageEncoding {
         Contact first = driver.ready() instanceof Pipeline ready
                 ? ready.hops().getFirst().node()
                 : null;
-        if (driver.state() instanceof Coordinator state && state.upkeep().advancedNanos() != advancedNanos) {
-            advancedNanos = state.upkeep().advancedNanos();
+        if (driver.state() instanceof Coordinator state && state.reconciler().advancedNanos() != advancedNanos) {
+            advancedNanos = state.reconciler().advancedNanos();
             idleChecks = 0;
         }
         if (!wanted) {

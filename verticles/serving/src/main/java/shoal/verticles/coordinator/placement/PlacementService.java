@@ -124,7 +124,7 @@ public final class PlacementService {
     /** A forecast has no coordinator, and so only probes. */
     private NodeSpeeds table() {
         return state.get() instanceof Coordinator known
-                ? known.upkeep().reconciler().speeds()
+                ? known.reconciler().speeds()
                 : new NodeSpeeds();
     }
 

@@ -148,7 +148,7 @@ public final class CoordinatorDriver {
         int wanted = MemoryAccount.wantedContext(
                 knownModel().contextLength(0), profile.compute().contextLength());
         int held = contextLength(profile);
-        int planned = machine == null ? 0 : machine.upkeep().plannedContext();
+        int planned = machine == null ? 0 : machine.reconciler().plannedContext();
         return held >= wanted || planned == 0 || planned >= wanted
                 ? ""
                 : String.format(

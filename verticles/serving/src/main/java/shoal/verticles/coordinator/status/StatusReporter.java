@@ -59,7 +59,7 @@ public record StatusReporter(
                 ready ? "" : driver.whyNotReady(),
                 state == null ? 0 : state.requestCount(),
                 machines,
-                state != null && state.upkeep().waitsForNodes(),
+                state != null && state.reconciler().waitsForNodes(),
                 audits.state(),
                 groups.get(),
                 driver.engine() != null,
