@@ -64,7 +64,7 @@ class ResidencyOrdersTest {
     }
 
     private String ask(int request, String file) {
-        return feed(new ResidencyInput.Acquire(request, file, Demand.UNSAID, Affinity.Conversation.NONE));
+        return feed(new ResidencyInput.Acquire(request, file, Demand.UNSAID));
     }
 
     private String runs(Runner.State state, Hash256 weights, boolean busy) {

@@ -70,7 +70,7 @@ class ResidencyTest {
     }
 
     private long ask(String file) {
-        machine.feed(new ResidencyInput.Acquire(++requests, file, Demand.UNSAID, Affinity.Conversation.NONE));
+        machine.feed(new ResidencyInput.Acquire(++requests, file, Demand.UNSAID));
         simulation.runFor(Duration.ofSeconds(1));
         return requests;
     }
@@ -202,7 +202,7 @@ class ResidencyTest {
     @Test
     void aStopHoldsAgainstTheKeepAliveOfARunningAnswer() {
         has(model("a", 80));
-        machine.feed(new ResidencyInput.Acquire(1, "a", Demand.FOREVER, Affinity.Conversation.NONE));
+        machine.feed(new ResidencyInput.Acquire(1, "a", Demand.FOREVER));
         machine.feed(new ResidencyInput.Unload("a"));
         assertEquals(Set.of("a"), loaded);
         machine.feed(new ResidencyInput.Release(1));

@@ -83,7 +83,7 @@ class TwoMachinesTest {
         }
 
         long ask(String file, long keepMillis) {
-            machine.feed(new ResidencyInput.Acquire(++requests, file, keepMillis, Affinity.Conversation.NONE));
+            machine.feed(new ResidencyInput.Acquire(++requests, file, keepMillis));
             pass(0.1);
             return requests;
         }
@@ -172,7 +172,7 @@ class TwoMachinesTest {
         Runner alone = ready(true, List.of(laptop.id));
         desk.machine.feed(new ResidencyInput.Heard(
                 laptop.id, new Report(99, 1, 99, 50, List.of(load), Map.of(), Map.of("a", alone), Set.of())));
-        desk.machine.feed(new ResidencyInput.Acquire(1, "a", Demand.UNSAID, Affinity.Conversation.NONE));
+        desk.machine.feed(new ResidencyInput.Acquire(1, "a", Demand.UNSAID));
         assertEquals("admitted", told.get(1L));
         assertEquals(
                 List.of(),

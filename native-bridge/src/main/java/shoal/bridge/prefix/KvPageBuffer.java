@@ -28,36 +28,22 @@ public final class KvPageBuffer {
     private final CacheShape shape;
     private final LayerRange stage;
     private final PageMessage.Span span;
-    private final Supplier<MemorySegment> allocator;
+    private final Arena arena;
     private final MemorySegment state;
     private @Nullable MemorySegment sealed;
 
     /** The pages take memory only once some are copied. */
     public KvPageBuffer(CacheShape shape, LayerRange stage, PageMessage.Span span, Arena arena) {
-        this(
-                shape,
-                stage,
-                span,
-                () -> arena.allocate(KeyValuePages.sealedBytes(shape, span.to() - span.from()), 64),
-                arena.allocate(span.hasState() ? shape.snapshotBytes() : 0, 64));
-    }
-
-    public KvPageBuffer(
-            CacheShape shape,
-            LayerRange stage,
-            PageMessage.Span span,
-            Supplier<MemorySegment> allocator,
-            MemorySegment state) {
         this.shape = shape;
         this.stage = stage;
         this.span = span;
-        this.allocator = allocator;
-        this.state = state;
+        this.arena = arena;
+        state = arena.allocate(span.hasState() ? shape.snapshotBytes() : 0, 64);
     }
 
     private MemorySegment sealed() {
         if (sealed == null) {
-            sealed = allocator.get();
+            sealed = arena.allocate(KeyValuePages.sealedBytes(shape, span.to() - span.from()), 64);
         }
         return sealed;
     }

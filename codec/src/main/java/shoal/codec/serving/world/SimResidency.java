@@ -18,7 +18,6 @@ import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Supply;
-import shoal.codec.residency.Affinity;
 import shoal.codec.residency.ClusterSummary;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.Demand;
@@ -197,7 +196,7 @@ final class SimResidency {
     private long acquire(String file, long keepMillis, Consumer<@Nullable NodeId> routed) {
         long request = ++numbers;
         requests.put(request, new Asked(file, routed));
-        driver.accept(new ResidencyInput.Acquire(request, file, keepMillis, Affinity.Conversation.NONE));
+        driver.accept(new ResidencyInput.Acquire(request, file, keepMillis));
         return request;
     }
 

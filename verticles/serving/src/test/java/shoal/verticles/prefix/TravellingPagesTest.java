@@ -35,7 +35,6 @@ import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.prefix.KvPageBuffer;
-import shoal.bridge.prefix.PageParcel;
 import shoal.bridge.prefix.PrefixStates;
 import shoal.bridge.prefix.SharedStage;
 import shoal.bridge.prefix.SpareKvBackups;
@@ -109,22 +108,17 @@ class TravellingPagesTest {
 
     private void copy(Map<Stage, SequenceMemory> sources, Stage stage, SequenceMemory target, int to) {
         var span = new PageMessage.Span(target.length(), to, List.of(to));
-        PageParcel all =
-                PageParcel.of(stage.layout().cache(stage.range(), CacheType.F16), stage.range(), stage.range(), span);
-        MemorySegment into = all.buffer(arena);
+        var into = new KvPageBuffer(target.shape(), stage.range(), span, arena);
         sources.forEach((source, memory) -> {
             LayerRange layers = (source == whole ? stage : source).range();
-            PageParcel parcel = PageParcel.of(memory.shape(), source.range(), layers, span);
-            MemorySegment out = parcel.buffer(arena);
-            parcel.copyOut(memory, out);
-            for (int i = 0; i < 2; i++) {
-                PageParcel.of(target.shape(), stage.range(), layers, span)
-                        .within(into)
-                        .get(i)
-                        .copyFrom(parcel.within(out).get(i));
+            var out = new KvPageBuffer(memory.shape(), source.range(), span, arena);
+            out.copyOut(memory);
+            List<MemorySegment> sent = out.bytes(layers, span.from());
+            for (int i = 0; i < sent.size(); i++) {
+                into.bytes(layers, span.from()).get(i).copyFrom(sent.get(i));
             }
         });
-        all.append(target, into);
+        into.appendTo(target, List.of());
     }
 
     @Test

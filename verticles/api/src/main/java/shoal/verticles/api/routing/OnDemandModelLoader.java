@@ -13,7 +13,6 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.models.Supply;
-import shoal.codec.residency.Affinity;
 import shoal.codec.residency.Demand;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.RequestStatus;
@@ -85,7 +84,7 @@ public final class OnDemandModelLoader {
             boolean isKept,
             Supplier<@Nullable RequestStatus> wait) {
         var wish = new ResidencyInput.Acquire(
-                ++requests, model.file(), keepMillis(request, body, isKept), Affinity.Conversation.NONE);
+                ++requests, model.file(), keepMillis(request, body, isKept));
         var waiter = new Waiter(wait);
         if (request.admission instanceof Long earlier) {
             bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(earlier));
