@@ -19,6 +19,8 @@ const FOURTH = JSON.parse(readFileSync(new URL("storage-4e0f3369.json", import.m
 const FIFTH = JSON.parse(readFileSync(new URL("storage-3a6ba4f2.json", import.meta.url), "utf8"));
 /** The same of commit 16c101d50: a question with a PDF, and two versions of its answer, which name their model. */
 const SIXTH = JSON.parse(readFileSync(new URL("storage-16c101d50.json", import.meta.url), "utf8"));
+/** The same of commit 7e0852ecc: a conversation with its own instructions, in which the model is not to think. */
+const SEVENTH = JSON.parse(readFileSync(new URL("storage-7e0852ecc.json", import.meta.url), "utf8"));
 const browser = await chromium.launch({ executablePath: browserPath, args: ["--disable-gpu", "--disable-quic"] });
 
 /** @type {Machine} */
@@ -470,6 +472,24 @@ test("an earlier version's conversations are moved without loss, through a crash
 });
 
 test("the conversation and the export of the last release open whole", async () => {
+  desk.answers["/v1/models"] = { data: [{ id: "m", ready: true, capabilities: ["completion", "thinking"] }] };
+  await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...SEVENTH.storage }] });
+  await open();
+  await press("Menu");
+  await listed(page);
+  const [download] = await Promise.all([page.waitForEvent("download"), press("Export all")]);
+  const { conversations } = JSON.parse(readFileSync(await download.path(), "utf8"));
+  assert.deepEqual(conversations, SEVENTH.exported.conversations);
+  assert.match(String(await importFile(JSON.stringify(SEVENTH.exported))), /^Imported 0 conversations. 1 /);
+
+  await page.locator("#conversations [aria-current]", { hasText: "Zoë 🐟" }).click();
+  await answer().getByText("Un renard trouva un chapeau.").waitFor();
+  await ask("Another.");
+  const { body } = await desk.question();
+  assert.deepEqual([body.messages[0].content, body.reasoning_effort], ["In French.", "none"]);
+});
+
+test("the attachment, the versions and the export of 0.6 open whole", async () => {
   await context.setStorageState({ cookies: [], origins: [{ origin: desk.origin, ...SIXTH.storage }] });
   await open();
   await press("Menu");

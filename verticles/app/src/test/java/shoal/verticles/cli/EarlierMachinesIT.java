@@ -1,6 +1,7 @@
 package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -20,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.lab.Run;
+import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 
@@ -96,7 +99,8 @@ final class EarlierMachinesIT {
      * counts only with the record of that clearing.
      */
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("sixth-release")
     void theSixthKeepsItsCachesWithTheirOwnersAndClearings() throws Exception {
         String ann = "shoal-cfwd11spxbhfx3hb3y9kkagpn94r8t7z";
         String ben = "shoal-bzd056k7gbt9tgdjdxxva8j8z9rm38yd";
@@ -123,29 +127,65 @@ final class EarlierMachinesIT {
         assertTrue(members.matches("(?s).*laptop +affe558d +standby, admin.* 0\\.6\\.0.*"), members);
     }
 
+    /**
+     * The desk has pulled a web address and a file of its user, which is gone since. It mirrors a model of the laptop, which is off. Each
+     * record is written anew from what the machine has read of it, so an entry that it could not read would be lost.
+     */
+    @Test
+    @Tag("promise")
+    void theSeventhKeepsItsMirrorsAbsencesPullsAndSources() throws Exception {
+        unpack(EarlierVersion.SEVENTH);
+        JsonNode mirrored = records("mirrored");
+        JsonNode absences = records("absences");
+        JsonNode pulled = records("pulled");
+        JsonNode sources = records("sources");
+        Computer desk = start();
+
+        assertEquals("oh\ufffdiqnfN\u0006y\u0006", text(ask(PULLED, "Once upon a time number 0", 8, "none")));
+        assertEquals("o\ufffdakoerakoak", text(ask("theirs.gguf", "Once upon a time number 0", 8, "none")));
+        JsonNode copies = desk.get("/v1/shoal/members").at("/copies/2");
+        assertEquals("\"theirs.gguf\" [\"desk\"]", copies.path("model") + " " + copies.path("mirrors"));
+        command("pull", Checkout.MODEL.toString());
+
+        assertEquals(mirrored, records("mirrored"));
+        assertEquals(absences, records("absences"), "the laptop's 24 hours do not begin anew");
+        assertEquals(2, records("pulled").size());
+        assertEquals(pulled.at("/0/hash"), records("pulled").at("/0/hash"));
+        assertEquals(3, records("sources").size());
+        assertEquals(sources.get(0), records("sources").get(0));
+        assertFalse(desk.said().contains("is damaged"), desk::said);
+    }
+
+    private JsonNode records(String name) {
+        return Checkout.JSON.readTree(store.resolve("models/" + name + ".json"));
+    }
+
     private static int cachedTokens(JsonNode reply) {
         return reply.at("/usage/prompt_tokens_details/cached_tokens").asInt();
     }
 
     private void startOn(EarlierVersion version) throws IOException {
-        try (var zip = new ZipInputStream(getClass().getResourceAsStream("/machines/" + version.commit + ".zip"))) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Path file = store.resolve(entry.getName());
-                Files.createDirectories(file.getParent());
-                Files.copy(zip, file);
-                file.toFile().setReadable(false, false);
-                file.toFile().setReadable(true, true);
+        unpack(version);
+        start();
+    }
+
+    private void unpack(EarlierVersion version) throws IOException {
+        version.unpack("machines", store);
+        for (String name : List.of("models/files.json", "models/pulled.json")) {
+            Path file = store.resolve(name);
+            if (Files.exists(file)) {
+                Files.writeString(file, Files.readString(file).replace("STORE", store.toString()));
             }
         }
-        Path files = store.resolve("models/files.json");
-        Files.writeString(files, Files.readString(files).replace("STORE", store.toString()));
-        JsonNode owner = Checkout.JSON.readTree(store.resolve("swarm.json")).required("owner");
+    }
 
-        api = URI.create(testbed.on("up")
-                .up("--store=" + store, "--set=compute.device=cpu")
-                .api());
+    private Computer start() {
+        JsonNode owner = Checkout.JSON.readTree(store.resolve("swarm.json")).required("owner");
+        Computer machine = testbed.on("up").up("--store=" + store, "--set=compute.device=cpu");
+        api = URI.create(machine.api());
         assertEquals(owner, Checkout.JSON.readTree(store.resolve("swarm.json")).path("owner"));
         assertEquals("2147483648", command("config", "get", "memory"));
+        return machine;
     }
 
     private static String text(JsonNode reply) {

@@ -2,10 +2,13 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
 
 /** A release whose programs and stores must go on working. .ci/install.sh builds it from the history, into the user's cache. */
 enum EarlierVersion {
@@ -16,7 +19,8 @@ enum EarlierVersion {
     THIRD("6bb8d284"),
     FOURTH("4e0f3369"),
     FIFTH("3a6ba4f2"),
-    SIXTH("16c101d50");
+    SIXTH("16c101d50"),
+    SEVENTH("7e0852ecc");
 
     final String commit;
 
@@ -33,6 +37,19 @@ enum EarlierVersion {
                 "-jar",
                 file("shoal.jar"));
         return Stream.concat(start, Stream.of(arguments)).toList();
+    }
+
+    /** Unpacks files that it has written, and that are committed in this folder of the resources. It needs no build. */
+    void unpack(String resources, Path into) throws IOException {
+        try (var zip = new ZipInputStream(EarlierVersion.class.getResourceAsStream("/" + resources + "/" + commit + ".zip"))) {
+            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+                Path file = into.resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(zip, file);
+                file.toFile().setReadable(false, false);
+                file.toFile().setReadable(true, true);
+            }
+        }
     }
 
     String profile(String role) {

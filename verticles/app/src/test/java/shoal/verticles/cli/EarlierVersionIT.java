@@ -135,9 +135,16 @@ final class EarlierVersionIT {
     }
 
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("sixth-release")
     void aSwarmOfTheSixthIsUpgraded() throws Exception {
         upgradeOneMachineAtATime(EarlierVersion.SIXTH);
+    }
+
+    @Test
+    @Tag("promise")
+    void aSwarmOfTheSeventhIsUpgraded() throws Exception {
+        upgradeOneMachineAtATime(EarlierVersion.SEVENTH);
     }
 
     @Test
@@ -148,9 +155,16 @@ final class EarlierVersionIT {
     }
 
     @Test
-    @Tag("promise")
+    @Tag("deep")
+    @Tag("sixth-release")
     void aMachineOfTheSixthAnswersAsAReplica() throws Exception {
         answerAsAReplica(EarlierVersion.SIXTH, true);
+    }
+
+    @Test
+    @Tag("promise")
+    void aMachineOfTheSeventhAnswersAsAReplica() throws Exception {
+        answerAsAReplica(EarlierVersion.SEVENTH, true);
     }
 
     private void answerAsAReplica(EarlierVersion version, boolean hasInt8Cache) throws Exception {
