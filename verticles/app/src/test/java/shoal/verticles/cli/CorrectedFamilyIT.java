@@ -33,10 +33,15 @@ final class CorrectedFamilyIT {
 
     private Path model;
 
+    /** What Shoal 0.5 has written for this model and prompt: an answer with its receipt, and a prefix. */
+    private Path earlier;
+
     @BeforeEach
     void write() throws IOException {
         model = directory.resolve("model.gguf");
         RandomModel.write(Recipe.of("gpt-oss-tiny"), FileType.F32, true, 1, model, _ -> {});
+        earlier = directory.resolve("earlier");
+        EarlierVersion.FIFTH.unpack("results", earlier);
     }
 
     private static JsonNode ask(String api, boolean receipt) throws Exception {
@@ -53,10 +58,7 @@ final class CorrectedFamilyIT {
     @Test
     void theReceiptsOfBothVersionsHold() throws Exception {
         try (var testbed = Checkout.processes(directory)) {
-            Run old = testbed.on("old")
-                    .launch(EarlierVersion.FIFTH.command("up", model.toString(), LOCAL.get(0), LOCAL.get(1)));
-            old.awaitLine("ready on ");
-            JsonNode itsAnswer = ask(Computer.api(old), true);
+            JsonNode itsAnswer = Checkout.JSON.readTree(earlier.resolve("answer.json"));
             Computer desk = testbed.on("desk").up(model.toString()).awaitLine("ready on ");
             JsonNode ours = ask(desk.api(), true);
 
@@ -76,11 +78,7 @@ final class CorrectedFamilyIT {
             Computer desk = testbed.on("desk");
             String[] make = {"prefix", "make", model.toString(), text, "--json"};
             String[] generate = {"generate", "--model=" + model, "--prompt=" + PROMPT + "So", "--tokens=1", "--json"};
-            String file = desk.launch(EarlierVersion.FIFTH.command(make))
-                    .awaitSuccess()
-                    .json()
-                    .get("file")
-                    .asString();
+            Path file = EarlierVersion.storePrefix(earlier.resolve("prefixes"), desk);
 
             assertFalse(desk.attempt(generate).json().has("cached_tokens"));
             Run adding = testbed.on("laptop")
@@ -88,7 +86,7 @@ final class CorrectedFamilyIT {
                             "prefix",
                             "add",
                             model.toString(),
-                            directory.resolve("desk").resolve(file).toString());
+                            file.toString());
             assertTrue(adding.said().contains("Shoal 0.5"), adding::said);
             desk.command(make);
             assertTrue(desk.attempt(generate).json().has("cached_tokens"));

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
+import shoal.verticles.testbed.Computer;
 
 /** A release whose programs and stores must go on working. .ci/install.sh builds it from the history, into the user's cache. */
 enum EarlierVersion {
@@ -49,6 +50,15 @@ enum EarlierVersion {
                 file.toFile().setReadable(false, false);
                 file.toFile().setReadable(true, true);
             }
+        }
+    }
+
+    /** Moves the only file of a folder to where {@code prefix make} has left it, and returns that place. */
+    static Path storePrefix(Path folder, Computer computer) throws IOException {
+        Path prefixes = Files.createDirectories(computer.home.resolve("models_cache/prefixes"));
+        try (Stream<Path> files = Files.list(folder)) {
+            Path file = files.findFirst().orElseThrow();
+            return Files.move(file, prefixes.resolve(file.getFileName()));
         }
     }
 

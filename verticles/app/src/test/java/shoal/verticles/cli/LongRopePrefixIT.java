@@ -53,7 +53,7 @@ final class LongRopePrefixIT {
     @Test
     void oneOfAShortContextNeverServesALongOne() throws IOException {
         JsonNode alone = generate();
-        String file = makeWithOlderVersion(LongRopeModel.ORIGINAL_CONTEXT);
+        String file = storeEarlierPrefix(LongRopeModel.ORIGINAL_CONTEXT);
 
         assertEquals(alone.get("logprobs"), generate().get("logprobs"));
         Run adding = desk.attempt("prefix", "add", model, file);
@@ -66,7 +66,7 @@ final class LongRopePrefixIT {
     @Test
     void oneThatProvesRightIsAddedAndUsed() throws IOException {
         JsonNode alone = generate();
-        String file = makeWithOlderVersion(512);
+        String file = storeEarlierPrefix(512);
         assertFalse(generate().has("cached_tokens"));
 
         desk.command("prefix", "add", model, file);
@@ -77,14 +77,11 @@ final class LongRopePrefixIT {
         assertEquals(1, desk.attempt("prefix", "ls", "--json").out().lines().count());
     }
 
-    private String makeWithOlderVersion(int context) throws IOException {
-        String text = "--text-file=" + Files.writeString(directory.resolve("text"), TEXT);
-        return desk.launch(
-                        EarlierVersion.SIXTH.command("prefix", "make", model, text, "--context=" + context, "--json"))
-                .awaitSuccess()
-                .json()
-                .get("file")
-                .asString();
+    /** Puts the prefix into the store that Shoal 0.6 has made of the text, with {@code prefix make --context}. */
+    private String storeEarlierPrefix(int context) throws IOException {
+        Path earlier = directory.resolve("earlier");
+        EarlierVersion.SIXTH.unpack("results", earlier);
+        return EarlierVersion.storePrefix(earlier.resolve("context-" + context), desk).toString();
     }
 
     private JsonNode generate() {
