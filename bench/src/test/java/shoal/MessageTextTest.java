@@ -38,7 +38,7 @@ class MessageTextTest {
             Map.entry("MalformedException", "keeps an inner message's lines"),
             Map.entry(
                     "RemoteImageEncoding",
-                    "the released frame that keeps a wait alive has only its text for a percentage"),
+                    "the frame that keeps a wait alive has only its text for a percentage"),
             Map.entry("Gguf", "avoids naming a key twice"),
             Map.entry("LocalModel", "avoids naming a file twice"),
             Map.entry("LocalBackend", "avoids naming a file twice"),

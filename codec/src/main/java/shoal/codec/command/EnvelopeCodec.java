@@ -61,7 +61,7 @@ public final class EnvelopeCodec {
         return write(envelope, false);
     }
 
-    /** The same. The commands' records can gain no component, so a wish for an int8 KV cache travels beside them. */
+    /** The same. A wish for an int8 KV cache travels beside the commands' records. */
     public static String write(Envelope envelope, boolean int8Cache) {
         ObjectNode json = JSON.createObjectNode();
         switch (envelope) {

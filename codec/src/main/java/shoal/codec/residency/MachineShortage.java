@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 
 /**
- * A coordinator's word that the nodes which work cannot hold its model. It travels as {@link Runner#candidates}, since that record can gain no
- * component: first the coordinator, then those nodes. Older versions read that list only of a coordinator that is ready.
+ * A coordinator's word that the nodes which work cannot hold its model. It travels as {@link Runner#candidates}:
+ * first the coordinator, then those nodes. Older versions read that list only of a coordinator that is ready.
  */
 public record MachineShortage(List<NodeId> working) {
     /** Null unless it is stuck for that cause. */

@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.NodeId;
 
 /**
- * The nodes that compute for one model's coordinator. It travels as {@link Runner#nodes}, since that record can gain no component: first the placed
+ * The nodes that compute for one model's coordinator. It travels as {@link Runner#nodes}: first the placed
  * pipeline's nodes, then the first of them again for each further pipeline, then the replicas' nodes. Older versions drop the
  * repetitions, and so name the right machines too.
  *

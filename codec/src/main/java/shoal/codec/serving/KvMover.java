@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.KvConnector;
 
-/** Moves KV pages for an engine: {@link KvTransferScheduler}, or a released driver through {@link LegacyKvMover}. Listeners are called only within these methods. */
+/** Moves KV pages for an engine: {@link KvTransferScheduler}, or a test's driver through {@link LegacyKvMover}. Listeners are called only within these methods. */
 public interface KvMover {
     /**
      * The restore of one waiting sequence.

@@ -6,8 +6,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 
 /**
- * Carries the questions of {@link KvTransferScheduler} to the nodes. The engine's released effects and inputs can gain no cases, so these
- * pass beside them: the driver queues each reply, and then gives the engine a tick. No method blocks, or calls back.
+ * Carries the questions of {@link KvTransferScheduler} to the nodes. They pass beside the engine's effects and
+ * inputs: the driver queues each reply, and then gives the engine a tick. No method blocks, or calls back.
  */
 public interface KvTransport {
     /** @param frame a {@link Frame.Refused} also if the node cannot be reached */

@@ -13,8 +13,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.prefix.KvTransferPlanner;
 
 /**
- * The {@link KvMover} of a driver that was written for a release: it has no {@link KvTransport}, and carries out the engine's
- * effects about prefixes itself.
+ * The {@link KvMover} of a driver that has no {@link KvTransport}, and carries out the engine's effects about prefixes itself. Only
+ * the tests' scripted nodes are such drivers.
  */
 public final class LegacyKvMover implements KvMover {
     private record Open(Restore wish, long untilNanos) {}

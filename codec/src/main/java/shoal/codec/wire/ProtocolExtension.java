@@ -2,7 +2,7 @@ package shoal.codec.wire;
 
 import java.util.Locale;
 
-/** The features that came after the released {@link shoal.codec.wire.Feature}s. A hello announces all of them, in the same list. */
+/** The features that came after the {@link Feature}s of Shoal 0.5. A hello announces all of them, in the same list. */
 public enum ProtocolExtension {
     /** The sender takes the messages about KV caches from number 64 on. */
     KV,

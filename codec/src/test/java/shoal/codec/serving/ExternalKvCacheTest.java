@@ -16,7 +16,7 @@ import shoal.codec.base.Arithmetic;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
 
-/** The engine's KV cache, with a driver that knows only the released effects. */
+/** The engine's KV cache, with a driver that carries out its effects about prefixes. */
 class ExternalKvCacheTest extends ScriptedNodes {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """

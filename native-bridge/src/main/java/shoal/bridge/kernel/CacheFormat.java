@@ -3,7 +3,7 @@ package shoal.bridge.kernel;
 import java.util.Locale;
 
 /**
- * The KV caches that a user can name: each {@link CacheType}, and int8. That released enum can gain no case, so an int8 cache is one of
+ * The KV caches that a user can name: each {@link CacheType}, and int8. An int8 cache is one of
  * type F16 whose keys and values have a page as their {@link CachePart#ratio}: the positions that share an anchor.
  */
 public enum CacheFormat {

@@ -3,9 +3,9 @@ package shoal.bridge.kernel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Attention whose scores get a bias by distance, and whose sinks differ from token to token. Released operations gain no cases or
- * components (ADR 69), so it is an {@link CacheOp.AttendRows} whose queries are wider than its keys. A token's row has the queries of all
- * heads, then their relative states, and then their sinks. The table of biases takes the place of the fixed sinks.
+ * Attention whose scores get a bias by distance, and whose sinks differ from token to token. It is an {@link CacheOp.AttendRows}
+ * whose queries are wider than its keys. A token's row has the queries of all heads, then their relative states, and then their sinks.
+ * The table of biases takes the place of the fixed sinks.
  *
  * @param states values of a head's relative state
  * @param table (states, extent): a state's product with column d is the bias at distance d. Further positions get none

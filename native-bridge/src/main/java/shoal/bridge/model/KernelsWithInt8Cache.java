@@ -8,7 +8,7 @@ import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
 
-/** Notes within a {@link StageSettings}, which can gain no component, that its cache is int8. It never leaves that record. */
+/** Notes within a {@link StageSettings} that its cache is int8. It never leaves that record. */
 record KernelsWithInt8Cache(Kernels kernels) implements Kernels {
     @Override
     public String name() {

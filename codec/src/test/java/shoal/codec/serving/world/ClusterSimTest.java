@@ -34,7 +34,7 @@ class ClusterSimTest {
             Set.of(RequestEvent.Embedded.class, EngineEffect.PurgePrefixes.class, EngineEffect.Slow.class);
 
     /** Only a driver without a KV network gets these. */
-    private static final Set<Class<?>> FOR_OLDER_DRIVERS =
+    private static final Set<Class<?>> WITHOUT_KV_NETWORK =
             Set.of(EngineEffect.RestorePrefix.class, EngineEffect.KeepPrefix.class, EngineEffect.CopyPages.class);
 
     @Test
@@ -110,7 +110,7 @@ class ClusterSimTest {
         // A toy's prompts are too short to be prefilled together.
         assertTrue(LongStream.rangeClosed(1, 100)
                 .anyMatch(seed -> Cluster.runAtRealSize(seed).reached().contains(KvCounts.Event.PREFILLED_TOGETHER)));
-        unreached.removeAll(FOR_OLDER_DRIVERS);
+        unreached.removeAll(WITHOUT_KV_NETWORK);
         unreached.removeIf(each -> each.toString().equals("DONE")); // Such a request has left the engine's table.
         for (long seed = 1; seed <= 300 && !unreached.isEmpty(); seed++) {
             unreached.removeAll(Cluster.run(seed).reached());

@@ -82,7 +82,7 @@ public final class ClusterStateVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    /** The reasons for waits have no effect of their own, since {@link ResidencyEffect} can gain no case. */
+    /** The reasons for waits have no {@link ResidencyEffect} of their own. */
     private final class Publishing implements Machine<ResidencyInput, ResidencyEffect> {
         private Map<String, RequestStatus> told = Map.of();
 
