@@ -36,9 +36,7 @@ class MessageTextTest {
     private static final Map<String, String> ALLOWED = Map.ofEntries(
             Map.entry("UncodedFailures", "gives codes to the failures of old peers"),
             Map.entry("MalformedException", "keeps an inner message's lines"),
-            Map.entry(
-                    "RemoteImageEncoding",
-                    "the frame that keeps a wait alive has only its text for a percentage"),
+            Map.entry("RemoteImageEncoding", "the frame that keeps a wait alive has only its text for a percentage"),
             Map.entry("Gguf", "avoids naming a key twice"),
             Map.entry("LocalModel", "avoids naming a file twice"),
             Map.entry("LocalBackend", "avoids naming a file twice"),

@@ -219,7 +219,8 @@ final class AdmittedSequences {
     }
 
     /** The waiting sequence for which a preempted one's micro-batches must come back, or null. */
-    @Nullable Sequence awaitsRoom() {
+    @Nullable
+    Sequence awaitsRoom() {
         return awaitsRoom;
     }
 

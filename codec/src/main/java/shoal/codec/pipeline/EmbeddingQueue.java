@@ -42,8 +42,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     /** What can happen. */
     public sealed interface Input {
         /** @param texts at least one, each of at least one token; unless they are cut into parts, each must fit a frame */
-        record Submit(long request, List<int[]> texts, String user) implements Input {
-        }
+        record Submit(long request, List<int[]> texts, String user) implements Input {}
 
         record Cancel(long request) implements Input {}
 

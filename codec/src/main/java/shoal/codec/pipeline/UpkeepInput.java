@@ -6,7 +6,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.UncodedFailures;
 
 /** What can happen to {@link PlacementReconciler}. */
 public sealed interface UpkeepInput {
@@ -53,8 +52,7 @@ public sealed interface UpkeepInput {
      * @param context the positions that the plan leaves room for; 0 if it does not count them
      */
     record Planned(long ticket, List<LayerRange> cut, List<NodeId> nodes, long searchNanos, int context)
-            implements UpkeepInput {
-    }
+            implements UpkeepInput {}
 
     /** A node has told how far it is with fetching layers. */
     record Fetching(NodeId node, Command.ShardProgress progress) implements UpkeepInput {}
@@ -72,8 +70,7 @@ public sealed interface UpkeepInput {
     record Loaded(long ticket) implements UpkeepInput {}
 
     /** @param code {@link ErrorCode#MEMORY} if the node has no room for the layers */
-    record NotLoaded(long ticket, String why, ErrorCode code) implements UpkeepInput {
-    }
+    record NotLoaded(long ticket, String why, ErrorCode code) implements UpkeepInput {}
 
     /** The canary token has passed every stage. */
     record Passed(Epoch epoch) implements UpkeepInput {}

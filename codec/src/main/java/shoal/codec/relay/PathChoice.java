@@ -60,8 +60,7 @@ public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Ef
          * @param large whether it is padded to the size of the link's largest datagram
          * @param paddingBefore bytes of datagrams that go first, and that the peer drops
          */
-        record Probe(Route route, long nonce, boolean large, int paddingBefore) implements Effect {
-        }
+        record Probe(Route route, long nonce, boolean large, int paddingBefore) implements Effect {}
 
         /** @param large whether the route is known to carry the link's largest datagram */
         record Use(Route route, boolean large, Reason reason) implements Effect {}

@@ -31,8 +31,7 @@ public sealed interface ResidencyInput
     record Swarm(List<NodeId> machines, List<NodeId> coordinators, List<Loadable> models) implements ResidencyInput {}
 
     /** @param keepMillis as {@link Demand#keepMillis} */
-    record Acquire(long request, String file, long keepMillis)
-            implements ResidencyInput {}
+    record Acquire(long request, String file, long keepMillis) implements ResidencyInput {}
 
     /** The request is over, whether it was admitted or not. */
     record Release(long request) implements ResidencyInput {}

@@ -35,15 +35,13 @@ public sealed interface EngineEffect extends CoordinatorEffect {
      * @param running the sessions that may ask again
      */
     record Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running, String scope)
-            implements EngineEffect {
-    }
+            implements EngineEffect {}
 
     /** A stage that pages its experts has reported. */
     record Experts(Frame.ExpertReport report) implements EngineEffect {}
 
     /** A prompt as one pipeline computes it, and the session that holds it. @param scope as {@link Users#scope} */
-    record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session, String scope) {
-    }
+    record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session, String scope) {}
 
     /**
      * Have all stages open the session with the longest beginning of the prompt that the nodes' disks hold.
@@ -54,8 +52,7 @@ public sealed interface EngineEffect extends CoordinatorEffect {
     record RestorePrefix(Prefix prefix, int least, int leastLent) implements EngineEffect {}
 
     /** @param mirrors for each stage the node that gets a copy of its file, or null */
-    record KeepPrefix(Prefix prefix, List<@Nullable NodeId> mirrors) implements EngineEffect {
-    }
+    record KeepPrefix(Prefix prefix, List<@Nullable NodeId> mirrors) implements EngineEffect {}
 
     /** One sequence in one stage. */
     record StageSession(Contact node, LayerRange layers, long pipeline, int stage, long session) {

@@ -109,8 +109,7 @@ public sealed interface EngineInput extends CoordinatorInput {
      * @param positions 0 if nothing was done; negative after a failure, when some stages may have the session
      * @param foreign whether other kernels have computed it
      */
-    record Restored(long engine, long session, int positions, boolean foreign) implements Addressed {
-    }
+    record Restored(long engine, long session, int positions, boolean foreign) implements Addressed {}
 
     /**
      * The answer to {@link EngineEffect.CopyPages}.

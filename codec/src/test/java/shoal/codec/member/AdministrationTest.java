@@ -288,7 +288,8 @@ class AdministrationTest {
     private static Administration invite(Administration known, int by, int whom, long nowSeconds) {
         byte[] ticket = new byte[InvitationCode.TICKET_BYTES];
         Ledger ledger = Ledger.EMPTY.issue(
-                new Invitation(Hash256.sha256(ticket), Right.COMPUTE, nowSeconds, nowSeconds + 60, 1, true), KEYS.get(by));
+                new Invitation(Hash256.sha256(ticket), Right.COMPUTE, nowSeconds, nowSeconds + 60, 1, true),
+                KEYS.get(by));
         var wish = new Frame.Redeem(ByteBuffer.wrap(ticket), "m" + whom, 1, false, List.of());
         Roster with = ledger.redeem(wish, KEYS.get(whom).id(), true, known.roster(), nowSeconds + 1, 100 + whom)
                 .roster();

@@ -49,12 +49,19 @@ final class RosterTest {
     private ByteBuffer invite(Right right, int uses) {
         ByteBuffer ticket = ByteBuffer.allocate(InvitationCode.TICKET_BYTES)
                 .putInt(0, ledger.entries().size());
-        ledger = ledger.issue(new Invitation(Hash256.sha256(ticket.duplicate()), right, NOW, NOW + 60, uses, true), OWNER);
+        ledger = ledger.issue(
+                new Invitation(Hash256.sha256(ticket.duplicate()), right, NOW, NOW + 60, uses, true), OWNER);
         return ticket;
     }
 
     private Membership join(ByteBuffer ticket, int machine, boolean canStandBy, long now) {
-        Ledger.Redeemed redeemed = ledger.redeem(new Frame.Redeem(ticket, "attic\u001b", canStandBy ? 8 : 6, false, List.of()), id(machine), true, roster, now, ++serials);
+        Ledger.Redeemed redeemed = ledger.redeem(
+                new Frame.Redeem(ticket, "attic\u001b", canStandBy ? 8 : 6, false, List.of()),
+                id(machine),
+                true,
+                roster,
+                now,
+                ++serials);
         ledger = redeemed.ledger();
         roster = redeemed.roster();
         return redeemed.membership();

@@ -491,7 +491,11 @@ final class ServingWorld extends PlainSurroundings {
                 List<List<Long>> file = files.getOrDefault(Map.entry(prefix.scope(), prefix.prompt()), List.of());
                 IntStream.range(0, file.size())
                         .forEach(slot -> machines[slot].restore(prefix.session(), file.get(slot)));
-                driver.feed(new EngineInput.Restored(NUMBER, prefix.session(), file.isEmpty() ? 0 : file.getFirst().size(), false));
+                driver.feed(new EngineInput.Restored(
+                        NUMBER,
+                        prefix.session(),
+                        file.isEmpty() ? 0 : file.getFirst().size(),
+                        false));
             }
             case EngineEffect.Slow _ -> slowStages++;
             case EngineEffect.Proven(Epoch of) -> {

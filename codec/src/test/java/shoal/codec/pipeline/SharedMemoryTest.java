@@ -8,7 +8,8 @@ import org.junit.jupiter.api.Test;
 
 /** What {@link PlacementReconciler} does when other models come to its nodes. */
 class SharedMemoryTest {
-    private final UpkeepWorld world = new UpkeepWorld(1, 4, false, new PlacementReconciler.Settings(1, true, 1), Privacy.NONE);
+    private final UpkeepWorld world =
+            new UpkeepWorld(1, 4, false, new PlacementReconciler.Settings(1, true, 1), Privacy.NONE);
 
     @BeforeEach
     void serveWithASpare() {

@@ -23,7 +23,8 @@ class SlowFailoverTest {
     private final NodeId first = new NodeId(Hash256.sha256(new byte[] {1}));
     private final NodeId second = new NodeId(Hash256.sha256(new byte[] {2}));
     private boolean readsLongPrompt;
-    private final PlacementReconciler upkeep = new PlacementReconciler(new PlacementReconciler.Settings(1, false, 1), () -> 1, () -> readsLongPrompt);
+    private final PlacementReconciler upkeep =
+            new PlacementReconciler(new PlacementReconciler.Settings(1, false, 1), () -> 1, () -> readsLongPrompt);
     private final List<UpkeepEffect> effects = new ArrayList<>();
     private long now;
 
@@ -97,7 +98,8 @@ class SlowFailoverTest {
         come(first);
         for (boolean reads : List.of(true, true, false)) {
             readsLongPrompt = reads;
-            feed(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0, 0));
+            feed(new UpkeepInput.Planned(
+                    last(UpkeepEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0, 0));
             assertEquals(reads ? second : first, last(UpkeepEffect.Load.class).node());
             now += Duration.ofSeconds(10).toNanos();
             feed(new UpkeepInput.Tick());

@@ -61,7 +61,8 @@ final class StandingTest {
     void aPinnedNodeStandsByForItsShardAlone() {
         Standing all = Standing.none(2).with(0, A).with(1, B);
         var pinned = new Candidate(C, 100, Set.of(), 1);
-        assertEquals(new Standing.Spare(C, 1), all.nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
+        assertEquals(
+                new Standing.Spare(C, 1), all.nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
         assertNull(all.with(1, C).nextSpare(List.of(10L, 10L), List.of(pinned), Set.of(), Privacy.NONE));
     }
 

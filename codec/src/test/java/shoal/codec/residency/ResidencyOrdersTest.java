@@ -129,7 +129,8 @@ class ResidencyOrdersTest {
         runs(Runner.State.LOADING, OLD, false);
         assertEquals("Admit(1, null)", ask(1, "m"));
         feed(new ResidencyInput.Ran(
-                run, new Runner(Runner.State.LOADING, OLD, null, false, false, List.of(), List.of(), "b fetches", null)));
+                run,
+                new Runner(Runner.State.LOADING, OLD, null, false, false, List.of(), List.of(), "b fetches", null)));
         assertEquals("Wait(2, m is loading: b fetches)", ask(2, "m"));
         after(2);
         assertEquals(

@@ -2,8 +2,6 @@ package shoal.codec.residency;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import shoal.codec.wire.Overlays;
-import shoal.codec.models.ModelList;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -19,9 +17,11 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
 
 class RoutingTest {
@@ -50,7 +50,16 @@ class RoutingTest {
                 })
                 .toList();
         List<SwarmModel> models = Stream.of("a", "b")
-                .map(file -> new SwarmModel(file, ModelPreset.NONE, null, null, FACTS, Instant.EPOCH, false, ModelList.nameOf(file, ModelPreset.NONE), Overlays.NONE))
+                .map(file -> new SwarmModel(
+                        file,
+                        ModelPreset.NONE,
+                        null,
+                        null,
+                        FACTS,
+                        Instant.EPOCH,
+                        false,
+                        ModelList.nameOf(file, ModelPreset.NONE),
+                        Overlays.NONE))
                 .toList();
         var desk = new Member(1, MACHINES.get("desk"), "desk", Right.COORDINATE, false, false, List.of());
         return new SwarmPicture(
@@ -126,7 +135,16 @@ class RoutingTest {
 
     @Test
     void messagesHaveTheNamesThatPeopleKnow() {
-        var pulled = new SwarmModel("tales-6c804454.gguf", ModelPreset.named(List.of("tales")), null, null, FACTS, Instant.EPOCH, false, ModelList.nameOf("tales-6c804454.gguf", ModelPreset.named(List.of("tales"))), Overlays.NONE);
+        var pulled = new SwarmModel(
+                "tales-6c804454.gguf",
+                ModelPreset.named(List.of("tales")),
+                null,
+                null,
+                FACTS,
+                Instant.EPOCH,
+                false,
+                ModelList.nameOf("tales-6c804454.gguf", ModelPreset.named(List.of("tales"))),
+                Overlays.NONE);
         var inventory = new Inventory(clusterState("", false).inventory().members(), true, false, List.of(pulled));
         assertEquals(
                 "desk lacks tales.",

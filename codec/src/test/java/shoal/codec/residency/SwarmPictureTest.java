@@ -5,8 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.serving.PlainSurroundings.id;
 
-import shoal.codec.wire.Overlays;
-import shoal.codec.models.ModelList;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,10 +17,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.command.CommandException;
 import shoal.codec.member.Member;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.serving.Brief;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
 
 /** What lists, the status and a model's name come to. This machine is node 0. */
@@ -41,7 +41,16 @@ class SwarmPictureTest {
     }
 
     private void pull(String name, boolean kept) {
-        models.add(new SwarmModel(name, ModelPreset.NONE, null, null, facts(512, "listed", name.equals("embed") ? "embedding" : "completion"), Instant.ofEpochSecond(models.size()), kept, ModelList.nameOf(name, ModelPreset.NONE), Overlays.NONE));
+        models.add(new SwarmModel(
+                name,
+                ModelPreset.NONE,
+                null,
+                null,
+                facts(512, "listed", name.equals("embed") ? "embedding" : "completion"),
+                Instant.ofEpochSecond(models.size()),
+                kept,
+                ModelList.nameOf(name, ModelPreset.NONE),
+                Overlays.NONE));
     }
 
     private void run(int node, String file, Duty duty, ModelFacts facts) {

@@ -148,7 +148,8 @@ class ScriptedNodes extends PlainSurroundings {
     }
 
     String restored(int positions) {
-        return feed(new EngineInput.Restored(NUMBER, last(EngineEffect.RestorePrefix.class).prefix().session(), positions, false));
+        return feed(new EngineInput.Restored(
+                NUMBER, last(EngineEffect.RestorePrefix.class).prefix().session(), positions, false));
     }
 
     /** The oldest micro-batch comes back. */

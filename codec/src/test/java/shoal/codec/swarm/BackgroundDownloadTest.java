@@ -61,7 +61,13 @@ class BackgroundDownloadTest {
 
         Downloader(long size, int pieceBytes, Urgency own, Urgency... underWay) {
             var shape = new Pieces(size, pieceBytes);
-            download = new Download(shape, Bitfield.all(shape.count()), Bitfield.none(shape.count()), Download.Settings.DEFAULT, RateLimit.none(), world.random("picks", 0));
+            download = new Download(
+                    shape,
+                    Bitfield.all(shape.count()),
+                    Bitfield.none(shape.count()),
+                    Download.Settings.DEFAULT,
+                    RateLimit.none(),
+                    world.random("picks", 0));
             machine = world.drive(download, new Input.Tick(), this::carryOut);
             rank(own, underWay);
             machine.feed(new Input.PeerJoined(SOURCE, SourceClass.PEER, Bitfield.all(shape.count())));

@@ -18,7 +18,13 @@ class DownloadTest {
     private static final long SECOND = 1_000_000_000L;
 
     private static Download download(int pieces) {
-        return new Download(new Pieces(pieces * 65_536L, 65_536), Bitfield.all(pieces), Bitfield.none(pieces), Download.Settings.DEFAULT, RateLimit.none(), new Random(1));
+        return new Download(
+                new Pieces(pieces * 65_536L, 65_536),
+                Bitfield.all(pieces),
+                Bitfield.none(pieces),
+                Download.Settings.DEFAULT,
+                RateLimit.none(),
+                new Random(1));
     }
 
     private static List<Effect> feed(Download download, Input input, long now) {
@@ -31,7 +37,13 @@ class DownloadTest {
 
     @Test
     void hasNothingToDoWhenAllIsThere() {
-        Download download = new Download(new Pieces(100, 16_384), Bitfield.all(1), Bitfield.all(1), Download.Settings.DEFAULT, RateLimit.none(), new Random(1));
+        Download download = new Download(
+                new Pieces(100, 16_384),
+                Bitfield.all(1),
+                Bitfield.all(1),
+                Download.Settings.DEFAULT,
+                RateLimit.none(),
+                new Random(1));
         assertEquals(
                 1,
                 only(Effect.Finished.class, feed(download, new Input.Tick(), 0)).size());
@@ -83,7 +95,13 @@ class DownloadTest {
 
     @Test
     void splitsALargePieceIntoRequests() {
-        Download download = new Download(new Pieces(12L << 20, 8 << 20), Bitfield.all(2), Bitfield.none(2), Download.Settings.DEFAULT, RateLimit.none(), new Random(1));
+        Download download = new Download(
+                new Pieces(12L << 20, 8 << 20),
+                Bitfield.all(2),
+                Bitfield.none(2),
+                Download.Settings.DEFAULT,
+                RateLimit.none(),
+                new Random(1));
         List<Effect> effects = feed(
                 download,
                 new Input.PeerJoined(A, SourceClass.PEER, Bitfield.all(2).without(1)),
@@ -181,7 +199,13 @@ class DownloadTest {
     void staysBelowItsMemory() {
         Download.Settings small = new Download.Settings(
                 64, 1 << 30, 10 * 65_536, 0, SECOND, SECOND, SECOND, SECOND, RateLimit.UNLIMITED, 8);
-        Download download = new Download(new Pieces(100 * 65_536L, 65_536), Bitfield.all(100), Bitfield.none(100), small, RateLimit.none(), new Random(1));
+        Download download = new Download(
+                new Pieces(100 * 65_536L, 65_536),
+                Bitfield.all(100),
+                Bitfield.none(100),
+                small,
+                RateLimit.none(),
+                new Random(1));
         List<Effect> effects = feed(download, new Input.PeerJoined(A, SourceClass.PEER, Bitfield.all(100)), 0);
         assertEquals(
                 40,

@@ -68,7 +68,15 @@ class FrameTest {
     static List<Frame> frames() {
         return List.of(
                 new Frame.Hello("shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH, Introduction.NONE),
-                new Frame.Welcome("shoal 0.1.0", Role.RENDEZVOUS, "llama", CONTACT.endpoints(), new Endpoint("::1", 9), List.of(new Endpoint("127.0.0.1", 5701)), HASH, Introduction.NONE),
+                new Frame.Welcome(
+                        "shoal 0.1.0",
+                        Role.RENDEZVOUS,
+                        "llama",
+                        CONTACT.endpoints(),
+                        new Endpoint("::1", 9),
+                        List.of(new Endpoint("127.0.0.1", 5701)),
+                        HASH,
+                        Introduction.NONE),
                 new Frame.Refused(ErrorCode.CLUSTER, "this rendezvous serves 'a', not 'b'"),
                 new Frame.Ping(),
                 new Frame.Pong(),

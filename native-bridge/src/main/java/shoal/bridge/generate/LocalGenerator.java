@@ -527,7 +527,8 @@ public final class LocalGenerator implements AutoCloseable {
          * @param goesOn asked before each part of a long prompt
          * @return null if it does not go on; what was computed is kept
          */
-        @Nullable MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
+        @Nullable
+        MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
             try {
                 return runOnce(tokens, sure, count, rows, picks, goesOn);
             } catch (CacheLostException lost) {

@@ -60,8 +60,7 @@ public final class Cluster {
             int faults,
             int takeovers,
             Duration virtualTime,
-            Set<Object> reached) {
-    }
+            Set<Object> reached) {}
 
     final Simulation simulation;
     final RandomGenerator random;
@@ -254,7 +253,8 @@ public final class Cluster {
     }
 
     /** Null unless exactly one coordinator leads, and has a pipeline. */
-    @Nullable SimHost leader() {
+    @Nullable
+    SimHost leader() {
         List<SimHost> all = hosts.stream().filter(SimHost::leads).toList();
         return all.size() == 1 && all.getFirst().coordinator().state.ready() != null ? all.getFirst() : null;
     }

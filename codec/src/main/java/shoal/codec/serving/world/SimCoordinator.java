@@ -20,9 +20,9 @@ import shoal.codec.command.Result;
 import shoal.codec.draft.Proposal;
 import shoal.codec.member.ControlPlane;
 import shoal.codec.pipeline.LayerWork;
+import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Succession;
-import shoal.codec.pipeline.PlacementReconciler;
 import shoal.codec.pipeline.UpkeepEffect;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.Way;
@@ -87,11 +87,10 @@ final class SimCoordinator extends SimSurroundings {
         var warmUp = cluster.warmsUp
                 ? new Coordinator.WarmUp(List.of(1, 2, 3), Long.MAX_VALUE, Duration.ofSeconds(4))
                 : null;
-        state = new Coordinator(new Coordinator.Settings(engine, new PlacementReconciler.Settings(1, true, null), warmUp), this);
+        state = new Coordinator(
+                new Coordinator.Settings(engine, new PlacementReconciler.Settings(1, true, null), warmUp), this);
         state.reconciler().expect(ControlPlane.isLarge(scenario.hosts().size()), _ -> "");
-        state.reconciler()
-                .speeds()
-                .describe(LayerWork.of(SimPlanner.weighed(model.sizes, model.parts.ranges())));
+        state.reconciler().speeds().describe(LayerWork.of(SimPlanner.weighed(model.sizes, model.parts.ranges())));
         nodes = new SimPlacement(host, this);
         journals = new SimJournals(host, this);
         calls = new SimStageCalls(host, this);

@@ -208,8 +208,7 @@ class LayoutSimTest {
         clients.cluster.await(
                 () -> answers.stream().allMatch(each -> each.tokens.size() > 300), "the answers do not begin");
         assertEquals(
-                count / 3,
-                clients.leader().reconciler().layout().replicas().size() + 1);
+                count / 3, clients.leader().reconciler().layout().replicas().size() + 1);
         double pause = pauseAfterKilling(host, clients);
         assertTrue(pause < 5, () -> pause + " s\n" + clients.story("layers|serves with|replica|lost"));
     }

@@ -29,8 +29,7 @@ public final class Channels {
     private String held = "";
 
     /** The emitted text. At least one of the two parts is empty. */
-    public record Words(String answer, String thought) {
-    }
+    public record Words(String answer, String thought) {}
 
     /** Takes the next piece of the reply, and returns what can be emitted now. */
     public Words next(String piece) {

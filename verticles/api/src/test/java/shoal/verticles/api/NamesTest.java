@@ -5,8 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import shoal.codec.wire.Overlays;
-import shoal.codec.models.ModelList;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.http.HttpClient;
@@ -28,9 +26,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -101,8 +101,16 @@ final class NamesTest {
                 endpoint.nodeId(),
                 () -> state,
                 () -> presets.entrySet().stream()
-                        .map(each ->
-                                new SwarmModel(each.getKey(), each.getValue(), null, null, null, Instant.EPOCH, true, ModelList.nameOf(each.getKey(), each.getValue()), Overlays.NONE))
+                        .map(each -> new SwarmModel(
+                                each.getKey(),
+                                each.getValue(),
+                                null,
+                                null,
+                                null,
+                                Instant.EPOCH,
+                                true,
+                                ModelList.nameOf(each.getKey(), each.getValue()),
+                                Overlays.NONE))
                         .toList());
         bus.answerLocally(BusAddresses.START_GENERATION, start -> {
             started = start;

@@ -81,12 +81,7 @@ final class CorrectedFamilyIT {
             Path file = EarlierVersion.storePrefix(earlier.resolve("prefixes"), desk);
 
             assertFalse(desk.attempt(generate).json().has("cached_tokens"));
-            Run adding = testbed.on("laptop")
-                    .attempt(
-                            "prefix",
-                            "add",
-                            model.toString(),
-                            file.toString());
+            Run adding = testbed.on("laptop").attempt("prefix", "add", model.toString(), file.toString());
             assertTrue(adding.said().contains("Shoal 0.5"), adding::said);
             desk.command(make);
             assertTrue(desk.attempt(generate).json().has("cached_tokens"));

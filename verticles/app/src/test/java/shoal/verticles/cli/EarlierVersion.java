@@ -42,7 +42,8 @@ enum EarlierVersion {
 
     /** Unpacks files that it has written, and that are committed in this folder of the resources. It needs no build. */
     void unpack(String resources, Path into) throws IOException {
-        try (var zip = new ZipInputStream(EarlierVersion.class.getResourceAsStream("/" + resources + "/" + commit + ".zip"))) {
+        try (var zip =
+                new ZipInputStream(EarlierVersion.class.getResourceAsStream("/" + resources + "/" + commit + ".zip"))) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
                 Path file = into.resolve(entry.getName());
                 Files.createDirectories(file.getParent());

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -81,7 +80,8 @@ final class LongRopePrefixIT {
     private String storeEarlierPrefix(int context) throws IOException {
         Path earlier = directory.resolve("earlier");
         EarlierVersion.SIXTH.unpack("results", earlier);
-        return EarlierVersion.storePrefix(earlier.resolve("context-" + context), desk).toString();
+        return EarlierVersion.storePrefix(earlier.resolve("context-" + context), desk)
+                .toString();
     }
 
     private JsonNode generate() {

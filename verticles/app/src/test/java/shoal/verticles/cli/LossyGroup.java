@@ -1,6 +1,5 @@
 package shoal.verticles.cli;
 
-import shoal.codec.group.Serves;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -22,6 +21,7 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.group.Deal;
+import shoal.codec.group.Serves;
 import shoal.verticles.mesh.MeshPort;
 
 /** A leader and a helper over real sockets, as a program that {@link GroupsIT} runs in a network namespace that drops packets. */
@@ -40,7 +40,10 @@ final class LossyGroup {
             float[] alone = generate(stage);
             MeshPort.Seat seat = port.seat(Hash256.ZERO, 1);
             GroupLeader leader = GroupLeader.of(stage.compiled(), Deal.even(2), true, Serves.ALL);
-            leader.use(port.seat(Hash256.ZERO, 0).link(Set.of(), Map.of(1, new Endpoint("127.0.0.1", port.port()))), _ -> {}, Throwable::printStackTrace);
+            leader.use(
+                    port.seat(Hash256.ZERO, 0).link(Set.of(), Map.of(1, new Endpoint("127.0.0.1", port.port()))),
+                    _ -> {},
+                    Throwable::printStackTrace);
             Mesh mesh = seat.link(Set.of(0), Map.of());
             HelperStage helper = kernels.helper(
                     Architectures.program(file, stage.range(), StageSettings.of(kernels)),

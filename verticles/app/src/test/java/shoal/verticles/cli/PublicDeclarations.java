@@ -27,8 +27,8 @@ import javax.tools.ToolProvider;
  */
 final class PublicDeclarations {
     /** The modifiers whose change can break a caller or a subclass. */
-    private static final Set<Modifier> BINDING =
-            Set.of(Modifier.PROTECTED, Modifier.STATIC, Modifier.FINAL, Modifier.ABSTRACT, Modifier.SEALED, Modifier.DEFAULT);
+    private static final Set<Modifier> BINDING = Set.of(
+            Modifier.PROTECTED, Modifier.STATIC, Modifier.FINAL, Modifier.ABSTRACT, Modifier.SEALED, Modifier.DEFAULT);
 
     private final List<String> lines = new ArrayList<>();
 

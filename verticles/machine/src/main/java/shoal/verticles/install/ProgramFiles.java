@@ -139,7 +139,8 @@ public final class ProgramFiles {
     }
 
     /** Null for a script, and for a path that is not the program's. */
-    @Nullable Path onDisk(String path) {
+    @Nullable
+    Path onDisk(String path) {
         return files.get(path);
     }
 

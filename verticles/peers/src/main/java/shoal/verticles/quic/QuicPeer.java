@@ -174,7 +174,8 @@ final class QuicPeer implements PeerConnection {
     }
 
     /** Null for plain QUIC. */
-    @Nullable MigratingPath link() {
+    @Nullable
+    MigratingPath link() {
         return link;
     }
 

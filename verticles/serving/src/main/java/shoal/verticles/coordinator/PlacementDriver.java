@@ -548,7 +548,8 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     /** Null until the model is known. */
-    @Nullable NodeSpeeds speeds() {
+    @Nullable
+    NodeSpeeds speeds() {
         return driver.state() == null ? null : reconciler().speeds();
     }
 

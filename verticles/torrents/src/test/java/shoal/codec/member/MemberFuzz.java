@@ -22,8 +22,8 @@ public final class MemberFuzz implements Fuzzed {
     private final Roster roster = Roster.found(
             new Charter("home", "shoal", false, addresses, addresses, List.of("m.gguf"), 9),
             new Member(1, owner.id(), "owner", Right.COORDINATE, true, true, addresses));
-    private final Ledger ledger =
-            Ledger.EMPTY.issue(new Invitation(Hash256.sha256(ticket.duplicate()), Right.COMPUTE, 0, 100, 1, true), owner);
+    private final Ledger ledger = Ledger.EMPTY.issue(
+            new Invitation(Hash256.sha256(ticket.duplicate()), Right.COMPUTE, 0, 100, 1, true), owner);
 
     @Override
     public List<byte[]> seeds() {

@@ -83,8 +83,7 @@ public final class OnDemandModelLoader {
             ModelCard model,
             boolean isKept,
             Supplier<@Nullable RequestStatus> wait) {
-        var wish = new ResidencyInput.Acquire(
-                ++requests, model.file(), keepMillis(request, body, isKept));
+        var wish = new ResidencyInput.Acquire(++requests, model.file(), keepMillis(request, body, isKept));
         var waiter = new Waiter(wait);
         if (request.admission instanceof Long earlier) {
             bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(earlier));

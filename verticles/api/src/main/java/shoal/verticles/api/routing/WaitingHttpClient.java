@@ -31,7 +31,8 @@ final class WaitingHttpClient extends WaitingClient {
     }
 
     @Override
-    @Nullable NodeId forwarder() {
+    @Nullable
+    NodeId forwarder() {
         return forwarder;
     }
 

@@ -79,7 +79,15 @@ class OwnAddressesTest {
                 .choose(
                         bus == null
                                 ? null
-                                : new Frame.Welcome("test", Role.RENDEZVOUS, "shoal", List.of(new Endpoint("198.51.100.1", 1)), new Endpoint("203.0.113.9", 1), List.of(new Endpoint(bus, 1)), Hash256.ZERO, Introduction.NONE));
+                                : new Frame.Welcome(
+                                        "test",
+                                        Role.RENDEZVOUS,
+                                        "shoal",
+                                        List.of(new Endpoint("198.51.100.1", 1)),
+                                        new Endpoint("203.0.113.9", 1),
+                                        List.of(new Endpoint(bus, 1)),
+                                        Hash256.ZERO,
+                                        Introduction.NONE));
     }
 
     @ParameterizedTest

@@ -123,9 +123,7 @@ public final class PlacementService {
 
     /** A forecast has no coordinator, and so only probes. */
     private NodeSpeeds table() {
-        return state.get() instanceof Coordinator known
-                ? known.reconciler().speeds()
-                : new NodeSpeeds();
+        return state.get() instanceof Coordinator known ? known.reconciler().speeds() : new NodeSpeeds();
     }
 
     public boolean isLarge() {

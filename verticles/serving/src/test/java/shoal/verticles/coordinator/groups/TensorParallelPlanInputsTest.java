@@ -3,7 +3,6 @@ package shoal.verticles.coordinator.groups;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
-import shoal.codec.wire.ActivationType;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -27,6 +26,7 @@ import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.pipeline.LinkTimes;
+import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.coordinator.model.ServedModel;
@@ -57,7 +57,30 @@ class TensorParallelPlanInputsTest {
 
     private NodeId node(String host, Report report, long mayReach) {
         Contact contact = contact(nodes.size(), host);
-        nodes.add(new Result.Capabilities(null, null, contact.id(), "node", "test", List.of(), List.of(), 2, 1L << 30, "scalar", 0, contact, List.of(), List.of(new Result.Speed(model.kind(), 1_000_000, mayReach)), ActivationType.BASELINE, false, List.of(), "", List.of(), null, false, false, Map.of()));
+        nodes.add(new Result.Capabilities(
+                null,
+                null,
+                contact.id(),
+                "node",
+                "test",
+                List.of(),
+                List.of(),
+                2,
+                1L << 30,
+                "scalar",
+                0,
+                contact,
+                List.of(),
+                List.of(new Result.Speed(model.kind(), 1_000_000, mayReach)),
+                ActivationType.BASELINE,
+                false,
+                List.of(),
+                "",
+                List.of(),
+                null,
+                false,
+                false,
+                Map.of()));
         if (report != null) {
             reports.put(contact.id(), report);
         }

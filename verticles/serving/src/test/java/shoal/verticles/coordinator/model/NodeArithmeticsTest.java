@@ -49,7 +49,30 @@ class NodeArithmeticsTest {
     }
 
     private void report(NodeId id, String kernels, String... abilities) {
-        arithmetics.heard(new Result.Capabilities(null, null, id, "node", "test", List.of(), List.of(), 1, 1, kernels, 0, new Contact(id, List.of(new Endpoint("127.0.0.1", 9))), List.of(new Result.ComputeDevice("opencl:0", "Radeon", "", 1, 1)), List.of(), Set.of(), true, List.of(abilities), "", List.of(), null, false, false, Map.of()));
+        arithmetics.heard(new Result.Capabilities(
+                null,
+                null,
+                id,
+                "node",
+                "test",
+                List.of(),
+                List.of(),
+                1,
+                1,
+                kernels,
+                0,
+                new Contact(id, List.of(new Endpoint("127.0.0.1", 9))),
+                List.of(new Result.ComputeDevice("opencl:0", "Radeon", "", 1, 1)),
+                List.of(),
+                Set.of(),
+                true,
+                List.of(abilities),
+                "",
+                List.of(),
+                null,
+                false,
+                false,
+                Map.of()));
     }
 
     @Test

@@ -4,14 +4,13 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.util.Map;
-import shoal.codec.wire.ActivationType;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -32,6 +31,7 @@ import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.pipeline.Liveness;
+import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
@@ -78,7 +78,30 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         }
 
         String reply(int cores) {
-            var capabilities = new Result.Capabilities(null, null, id, "node", "test", List.of(), List.of(), cores, cores, "scalar", 0, endpoint.contact(), List.of(), List.of(), ActivationType.BASELINE, false, List.of(), "", List.of(), null, false, false, Map.of());
+            var capabilities = new Result.Capabilities(
+                    null,
+                    null,
+                    id,
+                    "node",
+                    "test",
+                    List.of(),
+                    List.of(),
+                    cores,
+                    cores,
+                    "scalar",
+                    0,
+                    endpoint.contact(),
+                    List.of(),
+                    List.of(),
+                    ActivationType.BASELINE,
+                    false,
+                    List.of(),
+                    "",
+                    List.of(),
+                    null,
+                    false,
+                    false,
+                    Map.of());
             return EnvelopeCodec.write(new Envelope.Success("GET_CAPABILITIES", "1", capabilities));
         }
     }
