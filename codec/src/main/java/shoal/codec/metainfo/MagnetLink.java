@@ -38,41 +38,6 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
         return LinkText.clean(text).toLowerCase(Locale.ROOT).startsWith("magnet:");
     }
 
-    /**
-     * Reads a link as it was pasted, in any letter case. Only the hash must be valid: an unreadable peer is left out. Of a hybrid's link the hash in {@code x.shoal} is taken, which all of Shoal's peers know; {@link TorrentLink} reads the whole link.
-     *
-     * @throws MalformedException if it does not name exactly one torrent of version 2
-     */
-    public static MagnetLink parse(String link) {
-        List<InfoHash> hashes = values(link, "xt").stream()
-                .map(topic -> LinkText.decode(topic).strip().toLowerCase(Locale.ROOT))
-                .filter(topic -> topic.startsWith(TOPIC))
-                .map(topic -> InfoHash.parse(topic.substring(TOPIC.length())))
-                .distinct()
-                .toList();
-        if (hashes.isEmpty()) {
-            throw new MalformedException("magnet link has no xt=" + TOPIC
-                    + "… (version 2, SHA-256, 64 digits). Use the link of a version 2 or hybrid torrent, in quotes.");
-        }
-        if (hashes.size() > 1) {
-            throw new MalformedException("magnet link names two torrents");
-        }
-        List<String> names = values(link, "dn");
-        InfoHash own = values(link, "x.shoal").stream()
-                .map(String::strip)
-                .filter(hash -> hash.matches("\\p{XDigit}{64}"))
-                .map(InfoHash::parse)
-                .findFirst()
-                .orElse(hashes.getFirst());
-        return new MagnetLink(
-                own,
-                names.isEmpty() ? null : LinkText.decode(names.getLast().replace('+', ' ')),
-                values(link, "x.pe").stream()
-                        .flatMap(MagnetLink::peer)
-                        .limit(MAX_PEERS)
-                        .toList());
-    }
-
     /** The http and https URLs among a link's {@code ws} parameters (BEP 19). */
     public static List<URI> webSeeds(String link) {
         return values(link, "ws").stream()
@@ -111,7 +76,7 @@ public record MagnetLink(InfoHash infoHash, @Nullable String name, List<Endpoint
         return LinkText.encode(value).replace("%3A", ":");
     }
 
-    /** The link; {@link #parse} reads it back. */
+    /** The link; {@link TorrentLink#parseMagnet} reads it back. */
     @Override
     public String toString() {
         return START + "xt=" + TOPIC + infoHash.toHex()

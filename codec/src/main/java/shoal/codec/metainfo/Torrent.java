@@ -1,16 +1,13 @@
 package shoal.codec.metainfo;
 
-import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.base.WebAddress;
 
 /**
  * A v2 or hybrid torrent of any number of files (BEP 52), with its piece layers checked against their roots. What Shoal itself
@@ -38,22 +35,6 @@ public record Torrent(
             layers.putAll(top.requiredDict("piece layers").entries());
         }
         return of(top.requiredDict("info"), layers, BlockHasher.plain());
-    }
-
-    /** The http and https URLs of a .torrent file's {@code url-list}, which is a list or one string (BEP 19). */
-    public static List<URI> webSeeds(byte[] torrent) {
-        Bencode urls = dictionary(torrent).get("url-list");
-        if (urls == null) {
-            return List.of();
-        }
-        var found = new LinkedHashSet<URI>();
-        for (Bencode url : urls instanceof Bencode.Items(List<Bencode> all) ? all : List.of(urls)) {
-            if (url instanceof Bencode.Bytes bytes) {
-                WebAddress.tryParse(new String(bytes.toBytes(), StandardCharsets.UTF_8))
-                        .ifPresent(found::add);
-            }
-        }
-        return List.copyOf(found);
     }
 
     private static Bencode.Dict dictionary(byte[] torrent) {

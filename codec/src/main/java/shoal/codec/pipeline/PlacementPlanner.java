@@ -2,7 +2,6 @@ package shoal.codec.pipeline;
 
 import static shoal.codec.base.Bounds.requireRange;
 
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -15,7 +14,6 @@ import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
-import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 
 /**
@@ -33,9 +31,6 @@ public final class PlacementPlanner {
 
     /** An even cut may lengthen a lone token by this factor. */
     private static final double EVEN_SLOWDOWN = 1.035;
-
-    /** A coordinator that is equally far from all nodes. */
-    private static final NodeId ELSEWHERE = new NodeId(Hash256.sha256("coordinator".getBytes(StandardCharsets.UTF_8)));
 
     private PlacementPlanner() {}
 
@@ -235,21 +230,6 @@ public final class PlacementPlanner {
         public long missingBytes() {
             return missingBytes;
         }
-    }
-
-    /** Places without measurements: as evenly as memory allows, on as many nodes as help. */
-    public static Placement plan(List<Long> partBytes, List<Candidate> candidates) {
-        return plan(partBytes, candidates, false);
-    }
-
-    /** As {@link #plan(List, List)}, but what nodes hold comes before everything else. */
-    public static Placement planKeeping(List<Long> partBytes, List<Candidate> candidates) {
-        return plan(partBytes, candidates, true);
-    }
-
-    private static Placement plan(List<Long> partBytes, List<Candidate> candidates, boolean keep) {
-        return place(new Question(partBytes, candidates, ELSEWHERE, (from, to) -> from.equals(to) ? 0 : 1, MANY, keep))
-                .placement();
     }
 
     /**

@@ -100,27 +100,26 @@ class BencodeTest {
         // The example of BEP 52's own magnet form, with a name and peers.
         String hash = "caf1e1c30e81cb361b9ee167c4aa64228a7fa4fa9f6105232b28ad099f3a302e";
         String text = "magnet:?xt=urn:btmh:1220" + hash + "&dn=a%20b%26c.gguf&x.pe=127.0.0.1:51820&x.pe=%5B::1%5D:7";
-        MagnetLink link = MagnetLink.parse(text);
-        assertEquals(hash, link.infoHash().toHex());
+        TorrentLink link = TorrentLink.parseMagnet(text);
+        assertEquals(hash, link.v2Hash().toHex());
         assertEquals("a b&c.gguf", link.name());
         assertEquals(java.util.List.of(new Endpoint("127.0.0.1", 51820), new Endpoint("::1", 7)), link.peers());
-        assertEquals(text, link.toString());
+        assertEquals(text, new MagnetLink(link.v2Hash(), link.name(), link.peers()).toString());
         assertEquals(
-                link.infoHash(),
-                MagnetLink.parse(
+                link.v2Hash(),
+                TorrentLink.parseMagnet(
                                 "magnet:?xt=urn:btih:0123456789012345678901234567890123456789&tr=udp%3A%2F%2Fx&xt=urn:btmh:1220"
                                         + hash)
-                        .infoHash());
+                        .v2Hash());
         for (String bad : new String[] {
             "",
             "http://x",
             "magnet:?",
-            "magnet:?xt=urn:btih:0123456789012345678901234567890123456789",
             "magnet:?xt=urn:btmh:1220" + hash.substring(1),
             "magnet:?xt=urn:btmh:1220" + hash + "&xt=urn:btmh:1220" + hash.replace('c', 'd'),
             "magnet:?xt=urn:btmh:1220" + hash + "&dn=" + "x".repeat(9_000)
         }) {
-            assertThrows(MalformedException.class, () -> MagnetLink.parse(bad), bad);
+            assertThrows(MalformedException.class, () -> TorrentLink.parseMagnet(bad), bad);
         }
     }
 }

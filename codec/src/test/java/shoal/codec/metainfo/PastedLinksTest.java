@@ -40,15 +40,15 @@ class PastedLinksTest {
     @MethodSource("pasted")
     void readsAPastedLinkAsTheCleanOne(String text) {
         assertTrue(MagnetLink.isMeant(text));
-        assertEquals(
-                new MagnetLink(InfoHash.parse(HASH), null, List.of(new Endpoint("127.0.0.1", 7))),
-                MagnetLink.parse(text));
+        TorrentLink link = TorrentLink.parseMagnet(text);
+        assertEquals(InfoHash.parse(HASH), link.v2Hash());
+        assertEquals(List.of(new Endpoint("127.0.0.1", 7)), link.peers());
     }
 
     @ParameterizedTest
     @CsvSource({"100%+Q8, 100% Q8", "a/b:%20c%2B%2B, a/b: c++", "Gr%C3%BC%C3%9Fe #1, Grüße #1"})
     void takesAnyLabel(String written, String label) {
-        assertEquals(label, MagnetLink.parse(TOPIC + "&dn=" + written).name());
+        assertEquals(label, TorrentLink.parseMagnet(TOPIC + "&dn=" + written).name());
     }
 
     @Test
@@ -92,6 +92,9 @@ class PastedLinksTest {
     }
 
     private static List<URI> urlList(String value) {
-        return Torrent.webSeeds(("d8:url-list" + value + "e").getBytes(StandardCharsets.UTF_8));
+        String info = "d6:lengthi1e4:name1:a12:piece lengthi16384e6:pieces20:" + "x".repeat(20) + "e";
+        String torrent = "d4:info" + info + "8:url-list" + value + "e";
+        return TorrentLink.parseTorrent(torrent.getBytes(StandardCharsets.UTF_8))
+                .webSeeds();
     }
 }

@@ -76,7 +76,8 @@ class TorrentLinkTest {
                         List.of(new Endpoint("::1", 2)),
                         List.of(URI.create("https://w.example/a%20b/")));
         assertEquals(link.toMagnet(), TorrentLink.parseMagnet(link.toMagnet()).toMagnet());
-        assertEquals(file.infoHash(), MagnetLink.parse(link.toMagnet()).infoHash());
+        assertEquals(
+                file.infoHash().hash(), TorrentLink.parseMagnet(link.toMagnet()).hashForShoal());
         TorrentLink read = TorrentLink.parseTorrent(link.toTorrent());
         assertEquals(
                 List.of(link.trackers(), link.webSeeds(), file.infoHash().hash()),

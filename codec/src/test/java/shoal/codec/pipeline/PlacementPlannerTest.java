@@ -15,6 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.PlacementPlanner.Candidate;
 import shoal.codec.pipeline.PlacementPlanner.NoPlacementException;
+import shoal.codec.serving.PlainSurroundings;
 
 class PlacementPlannerTest {
     /** Pictures: shards separated by |, nodes by number, the computing one first. */
@@ -29,12 +30,12 @@ class PlacementPlannerTest {
         for (int i = 0; i < nodes; i++) {
             candidates.add(node(i, 1000, Set.of(), null));
         }
-        assertEquals(picture.replace(" ", ""), draw(PlacementPlanner.plan(bytes, candidates)));
+        assertEquals(picture.replace(" ", ""), draw(plan(bytes, candidates)));
     }
 
     @Test
     void aNodeKeepsWhatItHolds() {
-        var placement = PlacementPlanner.plan(
+        var placement = plan(
                 List.of(100L, 100L, 100L),
                 List.of(node(0, 1000, Set.of(2), null), node(1, 1000, Set.of(), null), node(2, 1000, Set.of(0), null)));
         assertEquals("2|1|0", draw(placement));
@@ -42,12 +43,10 @@ class PlacementPlannerTest {
 
     @Test
     void aPinnedNodeRunsItsShardAndNoOther() {
-        var placement = PlacementPlanner.plan(
-                List.of(100L, 100L, 100L), List.of(node(0, 1000, Set.of(), 2), node(1, 1000, Set.of(), null)));
+        var placement =
+                plan(List.of(100L, 100L, 100L), List.of(node(0, 1000, Set.of(), 2), node(1, 1000, Set.of(), null)));
         assertEquals("1|1|0", draw(placement));
-        assertThrows(
-                NoPlacementException.class,
-                () -> PlacementPlanner.plan(List.of(1L, 1L), List.of(node(0, 10, Set.of(), 0))));
+        assertThrows(NoPlacementException.class, () -> plan(List.of(1L, 1L), List.of(node(0, 10, Set.of(), 0))));
     }
 
     /** Where a stage was lost and people wait, nobody fetches what another has. */
@@ -57,15 +56,14 @@ class PlacementPlannerTest {
                 List.of(node(0, 1000, Set.of(), 1), node(1, 1000, Set.of(1), 1), node(2, 1000, Set.of(), 0));
         assertEquals(
                 List.of(id(2), id(1)),
-                PlacementPlanner.planKeeping(List.of(100L, 100L), nodes).nodesByShard().stream()
+                plan(List.of(100L, 100L), nodes, true).nodesByShard().stream()
                         .map(List::getFirst)
                         .toList());
     }
 
     @Test
     void aNodeWithTooLittleMemoryIsPassedOver() {
-        var placement = PlacementPlanner.plan(
-                List.of(100L, 100L), List.of(node(0, 50, Set.of(), null), node(1, 250, Set.of(), null)));
+        var placement = plan(List.of(100L, 100L), List.of(node(0, 50, Set.of(), null), node(1, 250, Set.of(), null)));
         assertEquals("1|1", draw(placement));
     }
 
@@ -73,7 +71,7 @@ class PlacementPlannerTest {
     void tooLittleMemoryEverywhereSaysWhatIsMissing() {
         var failure = assertThrows(
                 NoPlacementException.class,
-                () -> PlacementPlanner.plan(
+                () -> plan(
                         List.of(2000L, 4000L), List.of(node(0, 3000, Set.of(), null), node(1, 3000, Set.of(), null))));
         assertTrue(
                 failure.getMessage().contains("largest part needs 4 kB, the largest node has 3 kB"),
@@ -149,7 +147,7 @@ class PlacementPlannerTest {
     @Test
     void copiesGoWhereNoneAre() {
         var bytes = List.of(10L, 10L, 10L);
-        var placement = PlacementPlanner.plan(
+        var placement = plan(
                 bytes,
                 List.of(
                         node(0, 10, Set.of(), null),
@@ -199,5 +197,21 @@ class PlacementPlannerTest {
             nodes.forEach(node -> picture.append(node.hash().byteAt(31)));
         }
         return picture.toString();
+    }
+
+    private static Placement plan(List<Long> partBytes, List<Candidate> candidates) {
+        return plan(partBytes, candidates, false);
+    }
+
+    /** Places without measurements, for a coordinator that is no candidate. @param keep whether what nodes hold comes first */
+    private static Placement plan(List<Long> partBytes, List<Candidate> candidates, boolean keep) {
+        var question = new PlacementPlanner.Question(
+                partBytes,
+                candidates,
+                PlainSurroundings.id(-1),
+                (from, to) -> from.equals(to) ? 0 : 1,
+                PlacementPlanner.MANY,
+                keep);
+        return PlacementPlanner.place(question).placement();
     }
 }

@@ -16,7 +16,6 @@ public final class MagnetFuzz implements Fuzzed {
     @Override
     public void read(byte[] input) {
         String link = Fuzzed.text(input);
-        Fuzzed.mayRefuse(() -> MagnetLink.parse(link).toString());
         Fuzzed.mayRefuse(() -> TorrentLink.parseMagnet(link).toMagnet());
         WebAddress.redact(link);
     }

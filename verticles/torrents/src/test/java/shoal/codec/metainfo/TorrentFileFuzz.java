@@ -55,7 +55,6 @@ public final class TorrentFileFuzz implements Fuzzed {
         Fuzzed.mayRefuse(() -> TorrentLink.parseTorrent(input).toMagnet());
         Fuzzed.mayRefuse(() -> Metainfo.parse(input).magnetLink());
         Fuzzed.mayRefuse(() -> Metainfo.ofInfo(input, new byte[0]));
-        Fuzzed.mayRefuse(() -> Torrent.webSeeds(input));
         Fuzzed.mayRefuse(() -> {
             TorrentInfo info = TorrentInfo.parse(input);
             for (TorrentInfo.File file : info.files()) {

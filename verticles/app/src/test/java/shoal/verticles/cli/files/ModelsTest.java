@@ -24,6 +24,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.MagnetLink;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.cli.Checkout;
 import shoal.verticles.cli.OllamaFolder;
@@ -205,7 +206,7 @@ final class ModelsTest {
             fetched = Models.resolve(link, environment());
         }
         assertEquals(-1, Files.mismatch(Checkout.MODEL, fetched));
-        String digits = MagnetLink.parse(link).infoHash().toHex().substring(0, 16);
+        String digits = TorrentLink.parseMagnet(link).hashForShoal().toHex().substring(0, 16);
         for (String name : List.of(link, "stories-q8_0.gguf", digits)) {
             assertEquals(fetched, Models.resolve(name, environment()));
         }
