@@ -126,8 +126,8 @@ final class EarlierMachinesIT {
     }
 
     /**
-     * The desk has pulled a web address and a file of its user, which is gone since. It mirrors a model of the laptop, which is off. Each
-     * record is written anew from what the machine has read of it, so an entry that it could not read would be lost.
+     * The desk has pulled a web address and a file of its user, which is gone since. It mirrors a model of the laptop, which is off. A list
+     * is written anew from what the machine has read of it, so a field that it could not read would be lost.
      */
     @Test
     @Tag("promise")
@@ -137,6 +137,9 @@ final class EarlierMachinesIT {
         JsonNode absences = records("absences");
         JsonNode pulled = records("pulled");
         JsonNode sources = records("sources");
+        // A second entry, of a later time, makes the machine write the list anew.
+        String later = absences.get(0).toString().replace("1799501297119", "1799501297120");
+        Files.writeString(store.resolve("models/absences.json"), "[" + absences.get(0) + "," + later + "]");
         Computer desk = start();
 
         assertEquals("oh\ufffdiqnfN\u0006y\u0006", text(ask(PULLED, "Once upon a time number 0", 8, "none")));
@@ -148,7 +151,9 @@ final class EarlierMachinesIT {
         assertEquals(mirrored, records("mirrored"));
         assertEquals(absences, records("absences"), "the laptop's 24 hours do not begin anew");
         assertEquals(2, records("pulled").size());
-        assertEquals(pulled.at("/0/hash"), records("pulled").at("/0/hash"));
+        for (String field : List.of("/0/name", "/0/hash", "/0/path")) {
+            assertEquals(pulled.at(field), records("pulled").at(field));
+        }
         assertEquals(3, records("sources").size());
         assertEquals(sources.get(0), records("sources").get(0));
         assertFalse(desk.said().contains("is damaged"), desk::said);
