@@ -56,6 +56,7 @@ install_arm_gcc() { debian gcc-aarch64-linux-gnu libc6-dev-arm64-cross; }
 install_routers() { debian nftables conntrack miniupnpd-nftables; }
 install_browser() { debian chromium chromium-headless-shell libnss3-tools; }
 install_ollama() { conda "$programs/ollama-0.24.0" 'ollama=0.24.0=cpu*'; } # It also has the oldest supported ggml.
+install_llama() { conda "$programs/llama.cpp-9222" 'llama.cpp=9222=cpu*'; }
 install_nvidia() { wheels "$nvidia" "nvidia-cuda-nvcc==$nvcc_version" "nvidia-cuda-nvrtc==$nvrtc_version"; }
 install_lavapipe() { conda "$programs/lavapipe-26.2.3" mesa-lavapipe=26.2.3 libvulkan-loader vulkan-validation-layers=1.4.341; }
 install_clean_root() { bootstrap "$clean_root" "$(. /etc/os-release && echo "$VERSION_CODENAME")" --format=tar --variant=essential --include=passwd; }
@@ -89,13 +90,23 @@ install_avahi() { # It is only unpacked: installed, it would start a daemon here
   rm -r "$debs"
 }
 
-install_ggml() { # Neither Debian 12 nor conda-forge has this version, so it is taken from node-llama-cpp's build, for tests only.
-  local ggml=$programs/ggml-0.29.0 scratch
+install_ggml() { # What shoal gpu installs on Debian 13, only unpacked. The backports keep no version but their newest, so none is pinned.
+  local ggml=$programs/ggml-backports scratch
   [ ! -d "$ggml" ] || return 0
+  debian libgomp1
   scratch=$(mktemp -d "$ggml.XXXX")
-  (cd "$scratch" && npm pack --silent "@node-llama-cpp/linux-x64-vulkan@$node_llama_cpp_version" >/dev/null &&
-    tar -xf ./*.tgz --strip-components=3 --wildcards '*/libggml-*.so' && rm ./*.tgz)
-  mv "$scratch" "$ggml"
+  mkdir -p "$scratch/lists/partial"
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian trixie-backports main" >"$scratch/sources.list"
+  local apt=(apt-get -qq -o APT::Sandbox::User=root -o Acquire::Languages=none -o Dir::Etc::SourceParts=-
+    -o "Dir::Etc::SourceList=$scratch/sources.list" -o "Dir::State::Lists=$scratch/lists" -o "Dir::Cache=$scratch")
+  (cd "$scratch" && "${apt[@]}" update && "${apt[@]}" download libggml1 libggml1-backend-vulkan)
+  for deb in "$scratch"/*.deb; do dpkg -x "$deb" "$scratch"; done
+  find "$scratch/usr/lib" -type f -name 'libggml*.so*' -exec .ci/older-glibc.py {} +
+  mkdir "$scratch/flat"
+  mv "$scratch"/usr/lib/*-linux-gnu/{libggml-base*,ggml/backends1/*} "$scratch/flat"
+  ln -s libggml-base.so.1 "$scratch/flat/libggml-base.so" # Tests link against it.
+  mv "$scratch/flat" "$ggml"
+  rm -r "$scratch"
 }
 
 install_transformers() { # PyTorch comes from conda-forge, since PyPI's brings gigabytes of CUDA.

@@ -10,11 +10,11 @@ import java.util.Map;
 /** The builds of ggml that .ci/install.sh installs. A test is skipped where its build is missing. */
 public enum GgmlBuilds {
     OLDEST("ollama-0.24.0", "cpu"),
-    NEWEST("ggml-" + Ggml.NEWEST_TESTED, "cpu"),
+    NEWEST("ggml-backports", "cpu"),
     /** The CPU back end under another name, which makes it a device beside the host. */
-    TWIN("ggml-" + Ggml.NEWEST_TESTED, "twin"),
+    TWIN("ggml-backports", "twin"),
     /** It needs a process with the environment of {@link #lavapipe}. */
-    VULKAN("ggml-" + Ggml.NEWEST_TESTED, "vulkan");
+    VULKAN("ggml-backports", "vulkan");
 
     private static final Path CACHE = Path.of(
             System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"), "shoal-ci");

@@ -23,7 +23,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.kernel.ggml.Ggml;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.Models;
@@ -40,7 +39,7 @@ import tools.jackson.databind.json.JsonMapper;
 class GgmlIT {
     private static final Path GGML = Path.of(
             System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
-            "shoal-ci/ggml-" + Ggml.NEWEST_TESTED);
+            "shoal-ci/ggml-backports");
     private static final String TWIN = "ggml:Twin0";
 
     /** Its continuation is so sure that no rounding changes a token. */
