@@ -24,6 +24,7 @@ import shoal.bench.scale.DhtCommand;
 import shoal.bench.scale.PlacementCommand;
 import shoal.bench.scale.SwarmCommand;
 import shoal.bench.serving.AgentCommand;
+import shoal.bench.serving.CardCommand;
 import shoal.bench.serving.CrowdCommand;
 import shoal.bench.serving.DailyCommand;
 import shoal.bench.serving.HomeCommand;
@@ -45,6 +46,7 @@ import shoal.verticles.environment.Environment;
             TransferCommand.class,
             BrowserCommand.class,
             BandwidthCommand.class,
+            CardCommand.class,
             GpuCommand.class,
             HashCommand.class,
             MatMulCommand.class,

@@ -30,7 +30,16 @@ class MainTest {
 
     @ParameterizedTest
     @ValueSource(
-            strings = {"nosuch", "matmul --rows many", "matmul --nosuch", "matmul --types F32", "matmul --columns 64"})
+            strings = {
+                "nosuch",
+                "matmul --rows many",
+                "matmul --nosuch",
+                "matmul --types F32",
+                "matmul --columns 64",
+                "gpu --device nosuch:0",
+                "gpu --device cpu",
+                "card --llama nosuch"
+            })
     void mistakesAreOneLine(String arguments) {
         Run run = run(arguments.split(" "));
         assertFalse(run.exitCode() == 0);

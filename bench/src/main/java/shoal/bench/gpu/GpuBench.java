@@ -98,7 +98,7 @@ final class GpuBench {
     }
 
     /** Name and driver of a device; that a CPU's figures mean nothing. */
-    static void describe(DeviceInfo info, GpuFindings findings) {
+    private static void describe(DeviceInfo info, GpuFindings findings) {
         findings.setting("device", info.id());
         findings.setting("name", info.name());
         findings.setting("driver", info.driver());

@@ -32,6 +32,9 @@ public final class GpuCommand extends BenchCommand {
     @Option(names = "--check", description = "Compare the device with the oracle before.")
     private boolean check;
 
+    @Option(names = "--portable", description = "Without a maker's own kernels and graphs, to find a fault.")
+    private boolean portable;
+
     @Option(names = "--tiny", description = "Tiny models: only to see that all runs. So it is on a CPU.")
     private boolean tiny;
 
@@ -77,10 +80,14 @@ public final class GpuCommand extends BenchCommand {
                     peer);
             var report = new Report("gpu", Machine.described());
             var findings = new Findings(report);
-            if (check) {
-                new GpuCheck(kernels, true, findings).run();
+            kernels.useGraphs(!portable);
+            if (portable) {
+                kernels.useCommonProducts();
             }
-            new GpuBench(plan, kernels, true, findings).run();
+            if (check) {
+                new GpuCheck(kernels, !portable, findings).run();
+            }
+            new GpuBench(plan, kernels, !portable, findings).run();
             return report;
         }
     }

@@ -49,8 +49,4 @@ record GpuPlan(
     static GpuPlan tiny(String device) {
         return new GpuPlan(device, "llama-tiny", "llama-tiny", TYPES, 16, 4, 1, 64, null);
     }
-
-    GpuPlan withPeer(@Nullable Path other) {
-        return new GpuPlan(device, large, small, types, prompt, steps, rounds, matrix, other);
-    }
 }

@@ -1,6 +1,7 @@
 package shoal.bench.report;
 
 import java.io.File;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,6 +21,13 @@ public final class FatJar {
                 .filter(path -> path.endsWith("shoal.jar"))
                 .findFirst()
                 .map(Path::toAbsolutePath);
+    }
+
+    /** The script {@code shoal} beside it. */
+    public static Path script() throws IOException {
+        return onClassPath()
+                .orElseThrow(() -> new IOException("start this by ./shoal bench"))
+                .resolveSibling("shoal");
     }
 
     /** The program as users start it, with the notes of its build; or as it lies on the class path. */

@@ -94,10 +94,8 @@ final class DailyServer implements AutoCloseable {
 
     /** Any command, for the machine whose store is in that folder. */
     static ProcessBuilder command(Path scratch, String... words) throws IOException {
-        Path script = FatJar.onClassPath()
-                .orElseThrow(() -> new IOException("start this by ./shoal bench"))
-                .resolveSibling("shoal");
-        ProcessBuilder command = logged(Files.createDirectories(scratch), script.toString());
+        ProcessBuilder command =
+                logged(Files.createDirectories(scratch), FatJar.script().toString());
         command.command().addAll(List.of(words));
         command.command().add("--store=" + scratch.resolve("shoal"));
         return command;

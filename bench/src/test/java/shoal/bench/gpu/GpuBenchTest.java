@@ -6,18 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.io.ByteArrayOutputStream;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
@@ -115,21 +107,5 @@ class GpuBenchTest {
         assertThrows(
                 IllegalArgumentException.class,
                 () -> new GpuPlan("cuda:0", "llama-7b", "llama-1b", List.of(), 2, 1, 1, 1, null));
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"nosuch:0", "cpu", "--nosuch", "opencl:0 cuda:0", "--peer", "opencl:999"})
-    void mistakesAreSaidInOneLine(String arguments, @TempDir Path folder) throws Exception {
-        var out = new ByteArrayOutputStream();
-        var all =
-                new ArrayList<>(List.of("--report", folder.resolve("report.txt").toString()));
-        all.addAll(List.of(arguments.split(" ")));
-        int code = GpuMain.run(new PrintStream(out, true, StandardCharsets.UTF_8), all.toArray(String[]::new));
-        String said = out.toString(StandardCharsets.UTF_8);
-        assertTrue(code == 1 || code == 2, said);
-        assertEquals(1, said.lines().count(), said);
-        if (code == 1) {
-            assertEquals(said, Files.readString(folder.resolve("report.txt")));
-        }
     }
 }
