@@ -38,14 +38,30 @@ public final class GgmlProvider implements TriedProvider {
      */
     private static final double LEAST_CPU_SPEED = 0.5;
 
+    /** An older installation has to be faster than a newer one by more than the trial's noise. */
+    private static final double LEAST_LEAD = 1.1;
+
     private static final Found PROCESSOR =
             new Found(GgmlFiles.CPU, 0, new DeviceInfo("ggml:CPU", "", "", 0, 0, true), false);
 
     private record Found(String backend, int index, DeviceInfo info, boolean mayImport) {}
 
+    /** An installation with a device that has passed its trial. @param gain of its fastest, over the CPU */
+    record Candidate(GgmlVersion version, boolean hasCuda, double gain) {
+        /** Whether this older one is to be used instead. */
+        boolean beats(Candidate newer) {
+            return gain >= LEAST_LEAD * newer.gain
+                    && (version.lack().isEmpty() || newer.version.lack().isPresent());
+        }
+    }
+
     private record Survey(@Nullable GgmlFiles files, List<Found> devices, List<String> faults) {
         GgmlVersion version() {
             return GgmlVersion.ofName(devices.getFirst().info().driver());
+        }
+
+        boolean hasCuda() {
+            return devices.stream().anyMatch(device -> device.backend().equals(GgmlFiles.CUDA));
         }
     }
 
@@ -149,23 +165,39 @@ public final class GgmlProvider implements TriedProvider {
         return survey;
     }
 
-    /** The newest installation with a device that passes its trial. Others may be too old, or have only another vendor's back ends. */
     private Survey choose(List<Survey> all) {
         List<Survey> newestFirst = all.stream()
                 .filter(each -> !each.devices().isEmpty())
                 .sorted(Comparator.comparing(Survey::version).reversed())
                 .toList();
-        int threads = KernelSettings.defaults().threads();
         return newestFirst.stream()
                 .filter(each -> newestFirst.size() == 1 || Ggml.isLoaded(Objects.requireNonNull(each.files())))
                 .findFirst()
-                .or(() -> newestFirst.stream()
-                        .filter(each -> each.devices().stream()
-                                .anyMatch(device ->
-                                        verdict(each, device, threads).fault().isEmpty()))
-                        .findFirst())
+                .or(() -> byTrials(newestFirst))
                 .or(() -> Stream.concat(newestFirst.stream(), all.stream()).findFirst())
                 .orElse(new Survey(null, List.of(), List.of()));
+    }
+
+    /**
+     * The newest installation with a device that passes its trial; others may be too old, or have only another vendor's back ends. Where
+     * CUDA and Vulkan come from different installations, the newest of each compete.
+     */
+    private Optional<Survey> byTrials(List<Survey> newestFirst) {
+        int threads = KernelSettings.defaults().threads();
+        Map<Candidate, Survey> passed = new LinkedHashMap<>();
+        for (Survey each : newestFirst) {
+            if (passed.keySet().stream().noneMatch(newer -> newer.hasCuda() == each.hasCuda())) {
+                each.devices().stream()
+                        .map(device -> verdict(each, device, threads))
+                        .filter(verdict -> verdict.fault().isEmpty())
+                        .mapToDouble(DeviceVerdict::gain)
+                        .max()
+                        .ifPresent(gain -> passed.put(new Candidate(each.version(), each.hasCuda(), gain), each));
+            }
+        }
+        return passed.keySet().stream()
+                .reduce((newer, older) -> older.beats(newer) ? older : newer)
+                .map(passed::get);
     }
 
     private static String remedy() {
@@ -273,6 +305,15 @@ public final class GgmlProvider implements TriedProvider {
         return survey().version()
                 .lack()
                 .map(lack -> new OutdatedGgml(lack, GgmlPackage.findNewer(folder, environment)));
+    }
+
+    /** How to get CUDA for a card of NVIDIA, if ggml is installed and no installation has that back end. It blocks. */
+    public Optional<GgmlPackage> missingCuda() {
+        return Optional.ofNullable(survey().files())
+                .filter(_ -> environment.getOrDefault(GgmlFiles.VARIABLE, "").isBlank()
+                        && GgmlFiles.find(environment).stream()
+                                .noneMatch(files -> files.backends().containsKey(GgmlFiles.CUDA)))
+                .flatMap(files -> GgmlPackage.findCuda(files, environment));
     }
 
     /** A sentence if ggml's CPU back end is too slow for the experts that a GPU has no room for. */

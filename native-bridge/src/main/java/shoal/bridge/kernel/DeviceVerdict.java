@@ -24,7 +24,8 @@ public record DeviceVerdict(String fault, double decode, double prefill, long by
         return new DeviceVerdict(fault, 0, 0, 0);
     }
 
-    double gain() {
+    /** Its speed over the CPU's in a chat. */
+    public double gain() {
         return gain(CHAT);
     }
 

@@ -84,7 +84,7 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
                 ? verdicts.entrySet().stream()
                         .filter(each -> each.getValue().fault().isEmpty())
                         .toList()
-                : paying(verdicts);
+                : paying(verdicts, gpus.devices());
         for (; !chosen.isEmpty(); chosen = chosen.subList(0, named ? 0 : chosen.size() - 1)) {
             String ids = chosen.stream().map(Map.Entry::getKey).collect(Collectors.joining(","));
             DeviceVerdict verdict = chosen.getFirst().getValue();
@@ -106,16 +106,32 @@ public record KernelChoice(KernelProvider provider, String why, List<String> fas
         return new Opened(cpu.kernels(), cpu.provider(), String.join("; ", notes));
     }
 
-    /** One GPU may show up under two back ends, so only the back end of the fastest is used. */
-    private static List<Map.Entry<String, DeviceVerdict>> paying(Map<String, DeviceVerdict> verdicts) {
+    /** One GPU may show up under two back ends. So beside the back end of the fastest, only what is surely another card is used. */
+    private static List<Map.Entry<String, DeviceVerdict>> paying(
+            Map<String, DeviceVerdict> verdicts, List<DeviceInfo> devices) {
         List<Map.Entry<String, DeviceVerdict>> all = verdicts.entrySet().stream()
                 .filter(each -> each.getValue().beatsTheCpu())
                 .sorted(Comparator.comparingDouble(each -> -each.getValue().gain()))
                 .toList();
         return all.stream()
                 .filter(each ->
-                        backendOf(each.getKey()).equals(backendOf(all.getFirst().getKey())))
+                        backendOf(each.getKey()).equals(backendOf(all.getFirst().getKey()))
+                                || isBesideCuda(each.getKey(), all.getFirst().getKey(), devices))
                 .toList();
+    }
+
+    /** Whether the fastest is of CUDA, and Vulkan has a card of another maker. NVIDIA's driver gives a card the same name in both. */
+    private static boolean isBesideCuda(String id, String fastest, List<DeviceInfo> devices) {
+        List<String> ofCuda = devices.stream()
+                .filter(device -> backendOf(device.id()).equals("ggml:CUDA"))
+                .map(DeviceInfo::name)
+                .toList();
+        return backendOf(fastest).equals("ggml:CUDA")
+                && backendOf(id).equals("vulkan:")
+                && devices.stream()
+                        .filter(device -> device.id().equals(id))
+                        .noneMatch(device -> device.name().contains("NVIDIA")
+                                || ofCuda.stream().anyMatch(device.name()::contains));
     }
 
     private static String backendOf(String device) {

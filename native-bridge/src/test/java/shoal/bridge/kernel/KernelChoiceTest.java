@@ -38,7 +38,13 @@ class KernelChoiceTest {
             implements TriedProvider {
         @Override
         public DeviceVerdict verdict(String device, int threads) {
-            return VERDICTS.get(device);
+            return VERDICTS.containsKey(device)
+                    ? VERDICTS.get(device)
+                    : devices.stream()
+                            .filter(each -> each.id().equals(device))
+                            .map(each -> VERDICTS.get("gpu:" + each.driver()))
+                            .findFirst()
+                            .orElseThrow();
         }
 
         @Override
@@ -48,6 +54,31 @@ class KernelChoiceTest {
             }
             return new ScalarProvider().open(settings);
         }
+    }
+
+    /** A device is its id, its card, and the verdict that it shares, which travels as its driver. */
+    @ParameterizedTest
+    @CsvSource({
+        "ggml:CUDA0/Tesla T4/quickest;vulkan:0/Tesla T4/quick, ggml:CUDA0",
+        "ggml:CUDA0/Tesla T4/quick;vulkan:0/Tesla T4/quickest, vulkan:0",
+        "ggml:CUDA0/Tesla T4/wrong;vulkan:0/Tesla T4/quick, vulkan:0",
+        "ggml:CUDA0/NVIDIA A100 MIG 1g/quickest;vulkan:0/NVIDIA A100/quick, ggml:CUDA0",
+        "ggml:CUDA0/Tesla T4/quickest;vulkan:0/Tesla T4/quick;vulkan:1/AMD Radeon/quick, 'ggml:CUDA0,vulkan:1'",
+        "ggml:ROCm0/Radeon Graphics/quickest;vulkan:0/AMD Radeon (RADV)/quick, ggml:ROCm0"
+    })
+    void eachCardComputesThroughItsFasterBackEndAlone(String devices, String expected) {
+        var gpus = new Gpus(
+                "gpu",
+                1,
+                new KernelProvider.Readiness.Ready(),
+                Stream.of(devices.split(";"))
+                        .map(each -> each.split("/", -1))
+                        .map(each -> new DeviceInfo(each[0], each[1], each[2], 1, 1, false))
+                        .toList(),
+                List.of());
+        KernelChoice.Opened opened = KernelChoice.open(new KernelSettings(null, 1), gpus);
+        opened.kernels().close();
+        assertEquals(expected, opened.provider());
     }
 
     @ParameterizedTest

@@ -29,6 +29,7 @@ import shoal.bridge.library.ForeignWriters;
 public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     public static final String VARIABLE = "SHOAL_GGML";
     public static final String CPU = "cpu";
+    public static final String CUDA = "cuda";
 
     private static final Pattern LIBRARY =
             Pattern.compile("(?:lib)?ggml-([a-z0-9]+)(?:-[\\w.]+)?(?:\\.\\d+)?\\.(?:so|dylib|dll)(?:\\.\\d+)?");
@@ -136,7 +137,7 @@ public record GgmlFiles(Path base, Map<String, List<Path>> backends) {
     }
 
     /** Empty if the file's name has none. */
-    private static String majorVersion(Path file) {
+    static String majorVersion(Path file) {
         Matcher number = MAJOR_VERSION.matcher(file.getFileName().toString());
         return number.matches() ? number.group(1) : "";
     }

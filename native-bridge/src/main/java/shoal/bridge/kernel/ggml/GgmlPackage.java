@@ -18,10 +18,13 @@ import java.util.stream.Stream;
  * @param undo a command that takes back what a failed installation has left; empty if the manager leaves nothing
  */
 public record GgmlPackage(List<List<String>> commands, List<String> undo, boolean needsRoot) {
-    private static final String DEBIAN_PACKAGE = "libggml0-backend-vulkan";
     private static final String BACKPORTS = "trixie-backports";
     private static final String BACKPORTS_LIST = "/etc/apt/sources.list.d/shoal-backports.list";
     private static final String CONDA_PREFIX = ".local/share/shoal/ggml";
+    private static final String CONDA_CUDA_PREFIX = CONDA_PREFIX + "-cuda";
+
+    /** Lines of apt's simulation. Debian's parts of NVIDIA's driver would break one that came from elsewhere. */
+    private static final String HARMFUL = "Remv .*|Inst (libcuda1|libnvidia-|nvidia-)\\S* .*";
 
     /** Ubuntu gives the code name of the Debian that it is based on. */
     private static final String DEBIAN_WITHOUT_GGML = "|(1[0-2]\\b|bullseye|bookworm|trixie).*";
@@ -34,6 +37,49 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
     /** A manager that may have a newer one than the installation in this folder. */
     public static Optional<GgmlPackage> findNewer(Path folder, Map<String, String> environment) {
         return find(System.getProperty("os.name"), Path.of("/"), environment, !isOfApt(folder));
+    }
+
+    /**
+     * A manager that has a CUDA back end for this machine's card. winget and Homebrew have none. It blocks.
+     *
+     * @param installed the ggml that Shoal uses so far. apt and pacman only add to their own, and conda-forge's stands beside any
+     */
+    public static Optional<GgmlPackage> findCuda(GgmlFiles installed, Map<String, String> environment) {
+        return findCuda(Path.of("/"), installed.base(), environment);
+    }
+
+    static Optional<GgmlPackage> findCuda(Path root, Path base, Map<String, String> environment) {
+        if (!GpuHardware.hasCuda(root)) {
+            return Optional.empty();
+        }
+        Path folder = base.resolveSibling(".").normalize();
+        return cudaOfDebian("libggml" + GgmlFiles.majorVersion(base) + "-backend-cuda", folder, environment)
+                .or(() ->
+                        ofArch(root, "ggml-cuda").filter(_ -> folder.toString().equals("/usr/lib")))
+                .or(() -> ofCondaForge(environment, CONDA_CUDA_PREFIX, "cuda"));
+    }
+
+    /** It is in contrib, needs libraries of non-free, and often lags behind the ggml that it must match. So apt is asked first. */
+    private static Optional<GgmlPackage> cudaOfDebian(String name, Path folder, Map<String, String> environment) {
+        List<String> install = List.of("apt-get", "install", "-y", "--no-install-recommends", name);
+        return program("apt-get", environment, Stream.empty())
+                .filter(apt -> isOfApt(folder) && isHarmless(apt, install.subList(1, install.size())))
+                .map(_ -> new GgmlPackage(List.of(install), List.of(), true));
+    }
+
+    private static boolean isHarmless(String apt, List<String> arguments) {
+        var simulation = new ProcessBuilder(apt, "--simulate").redirectErrorStream(true);
+        simulation.command().addAll(arguments);
+        try {
+            Process process = simulation.start();
+            process.getOutputStream().close();
+            try (var said = process.inputReader(StandardCharsets.ISO_8859_1)) {
+                return said.readAllLines().stream().noneMatch(line -> line.matches(HARMFUL))
+                        && process.onExit().join().exitValue() == 0;
+            }
+        } catch (IOException unable) {
+            return false;
+        }
     }
 
     /** A release of Debian or Ubuntu keeps its version. */
@@ -58,9 +104,9 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
                 .map(folder -> root.resolve(folder).toString());
         return ofDebian(root)
                 .filter(_ -> withApt)
-                .or(() -> ofArch(root))
+                .or(() -> ofArch(root, "ggml-vulkan"))
                 .or(() -> program("brew", environment, homebrew).map(brew -> of(brew, "install", "ggml")))
-                .or(() -> ofCondaForge(environment));
+                .or(() -> ofCondaForge(environment, CONDA_PREFIX, "cpu"));
     }
 
     private static GgmlPackage of(String... command) {
@@ -73,8 +119,10 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
             return Optional.empty();
         }
         List<String> update = List.of("apt-get", "update");
-        List<String> install = List.of("apt-get", "install", "-y", DEBIAN_PACKAGE);
-        if (!version.startsWith("13.") || hasBackports(root.resolve("etc/apt"))) {
+        boolean needsBackports = version.startsWith("13."); // Those have ggml 1, and the later releases not yet.
+        List<String> install = List.of(
+                "apt-get", "install", "-y", needsBackports ? "libggml1-backend-vulkan" : "libggml0-backend-vulkan");
+        if (!needsBackports || hasBackports(root.resolve("etc/apt"))) {
             return Optional.of(new GgmlPackage(List.of(update, install), List.of(), true));
         }
         List<String> enable =
@@ -84,10 +132,10 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
     }
 
     /** Arch supports no partial upgrade, so the lists of packages are left as they are. */
-    private static Optional<GgmlPackage> ofArch(Path root) {
+    private static Optional<GgmlPackage> ofArch(Path root, String name) {
         return Files.exists(root.resolve("etc/arch-release"))
                 ? Optional.of(new GgmlPackage(
-                        List.of(List.of("pacman", "-S", "--needed", "--noconfirm", "ggml-vulkan")), List.of(), true))
+                        List.of(List.of("pacman", "-S", "--needed", "--noconfirm", name)), List.of(), true))
                 : Optional.empty();
     }
 
@@ -102,9 +150,9 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
                 .anyMatch(line -> line.matches("\\s*(deb|Suites:)\\s[^#]*" + BACKPORTS + ".*"));
     }
 
-    /** Its builds for the CPU have Vulkan or Metal too, and those for CUDA take gigabytes. */
-    private static Optional<GgmlPackage> ofCondaForge(Map<String, String> environment) {
-        return condaPrefix(environment)
+    /** Its builds for the CPU have Vulkan or Metal too. Of those for CUDA, it takes one that the driver supports. */
+    private static Optional<GgmlPackage> ofCondaForge(Map<String, String> environment, String folder, String build) {
+        return inHome(environment, folder)
                 .findFirst()
                 .flatMap(prefix -> program("micromamba", environment, Stream.empty())
                         .map(micromamba -> new GgmlPackage(
@@ -117,7 +165,7 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
                                         prefix,
                                         "-c",
                                         "conda-forge",
-                                        "llama.cpp=*=cpu*")),
+                                        "llama.cpp=*=" + build + "*")),
                                 List.of("rm", "-rf", prefix),
                                 false)));
     }
@@ -125,7 +173,7 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
     /** The folders of these packages that are in no usual place. winget tells its own only to a new terminal. */
     public static Stream<String> folders(Map<String, String> environment) {
         return Stream.concat(
-                condaPrefix(environment).map(prefix -> prefix + "/lib"),
+                Stream.of(CONDA_PREFIX, CONDA_CUDA_PREFIX).flatMap(folder -> inHome(environment, folder + "/lib")),
                 localAppData(environment)
                         .map(own -> own
                                 + "/Microsoft/WinGet/Packages/ggml.llamacpp_Microsoft.Winget.Source_8wekyb3d8bbwe"));
@@ -157,10 +205,10 @@ public record GgmlPackage(List<List<String>> commands, List<String> undo, boolea
                 .toList();
     }
 
-    private static Stream<String> condaPrefix(Map<String, String> environment) {
+    private static Stream<String> inHome(Map<String, String> environment, String folder) {
         return Stream.ofNullable(environment.get("HOME"))
                 .filter(home -> home.startsWith("/"))
-                .map(home -> home + "/" + CONDA_PREFIX);
+                .map(home -> home + "/" + folder);
     }
 
     private static Stream<String> localAppData(Map<String, String> environment) {

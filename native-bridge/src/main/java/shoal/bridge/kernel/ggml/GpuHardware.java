@@ -38,9 +38,16 @@ public final class GpuHardware {
                 .filter(vendor -> isWindows
                         ? Stream.of("vulkan-1.dll", vendor.windowsDriver)
                                 .allMatch(file -> Files.exists(root.resolve("System32", file)))
-                        : renderNodeVendors(root).anyMatch(vendor.pciId::equals))
+                        : renderNodeVendors(root).anyMatch(vendor.pciId::equals)
+                                || (vendor.name.equals("NVIDIA") && hasCuda(root)))
                 .map(vendor -> vendor.name + " GPU")
                 .findFirst();
+    }
+
+    /** Whether Linux has NVIDIA's own driver; nouveau has no CUDA. Servers, containers and WSL have it without a render node. */
+    static boolean hasCuda(Path root) {
+        return Stream.of("dev/nvidiactl", "usr/lib/wsl/lib/libcuda.so.1")
+                .anyMatch(file -> Files.exists(root.resolve(file)));
     }
 
     /** A container sees its host's devices in /sys, and only its own in /dev. */

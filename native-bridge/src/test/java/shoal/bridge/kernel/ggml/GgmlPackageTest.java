@@ -40,6 +40,7 @@ class GgmlPackageTest {
         "Linux, trixie/sid, bin/brew, brew install ggml",
         "Linux, '', bin/micromamba, micromamba create -y -q -p /home/ann/.local/share/shoal/ggml -c conda-forge 'llama.cpp=*=cpu*'",
         "Linux, forky/sid, bin/brew, apt-get install -y libggml0-backend-vulkan",
+        "Linux, 13.2, bin/sh, apt-get install -y libggml1-backend-vulkan",
         "Linux, 14.0, bin/sh, apt-get install -y libggml0-backend-vulkan"
     })
     void takesAManagerThatIsThere(String system, String debian, String program, String command) throws IOException {
@@ -48,6 +49,34 @@ class GgmlPackageTest {
         assertEquals(
                 command,
                 find(system)
+                        .map(found -> found.lines(false).getLast().replaceFirst("^\\S*/", ""))
+                        .orElse(""));
+    }
+
+    /** The simulation is a script for apt-get. */
+    @ParameterizedTest
+    @CsvSource({
+        "etc/arch-release, /usr/lib/libggml-base.so.0.27.0, exit 1, pacman -S --needed --noconfirm ggml-cuda",
+        "etc/arch-release, /usr/lib/ollama/libggml-base.so, exit 1, ''",
+        "bin/sh, /usr/lib/x86_64-linux-gnu/libggml-base.so.0.27.0, echo Inst libcublas12 x, apt-get install -y --no-install-recommends libggml0-backend-cuda",
+        "bin/sh, /usr/lib/x86_64-linux-gnu/libggml-base.so.1.1.1, test $1 = --simulate, apt-get install -y --no-install-recommends libggml1-backend-cuda",
+        "bin/sh, /usr/lib/x86_64-linux-gnu/libggml-base.so.1.1.1, exit 100, ''",
+        "bin/sh, /usr/lib/x86_64-linux-gnu/libggml-base.so.0.27.0, echo Inst libcuda1 x, ''",
+        "bin/sh, /usr/lib/x86_64-linux-gnu/libggml-base.so.0.27.0, echo Remv libggml0-backend-vulkan x, ''",
+        "bin/brew, /home/linuxbrew/.linuxbrew/lib/libggml-base.so.1, exit 0, ''",
+        "bin/micromamba, /usr/lib/x86_64-linux-gnu/libggml-base.so.1.1.1, exit 100, micromamba create -y -q -p /home/ann/.local/share/shoal/ggml-cuda -c conda-forge 'llama.cpp=*=cuda*'"
+    })
+    void cudaIsOfferedWhereItFitsTheDriverAndTheInstalledGgml(String file, Path base, String simulation, String command)
+            throws IOException {
+        write(file, "");
+        write("bin/apt-get", "#!/bin/sh\n" + simulation + "\n");
+        Map<String, String> environment = Map.of("PATH", root + "/bin", "HOME", "/home/ann");
+        assertEquals(Optional.empty(), GgmlPackage.findCuda(root, base, environment));
+
+        write("dev/nvidiactl", "");
+        assertEquals(
+                command,
+                GgmlPackage.findCuda(root, base, environment)
                         .map(found -> found.lines(false).getLast().replaceFirst("^\\S*/", ""))
                         .orElse(""));
     }

@@ -20,6 +20,8 @@ class GpuHardwareTest {
         "Linux, amd64, dev/dri/renderD128 sys/class/drm/renderD128/device/vendor=0x1002, AMD GPU",
         "Linux, amd64, dev/dri/renderD128 sys/class/drm/renderD128/device/vendor=0x1af4, ''",
         "Linux, amd64, dev/dri/renderD128, ''",
+        "Linux, amd64, dev/nvidiactl, NVIDIA GPU",
+        "Linux, amd64, usr/lib/wsl/lib/libcuda.so.1, NVIDIA GPU",
         "Linux, amd64, sys/class/drm/renderD128/device/vendor=0x10de, ''"
     })
     void noticesAGpuThatThisMachineCanReach(

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import shoal.bridge.gpu.GgmlProvider;
 import shoal.bridge.kernel.ggml.GgmlPackage;
 import shoal.verticles.environment.Environment;
 
@@ -17,6 +18,11 @@ public record GgmlInstaller(Environment environment, GgmlPackage source) {
 
     public static Optional<GgmlInstaller> find(Environment environment) {
         return GgmlPackage.find(environment.variables()).map(source -> new GgmlInstaller(environment, source));
+    }
+
+    /** Empty unless a card of NVIDIA lacks ggml's CUDA back end, and a manager has one. */
+    public static Optional<GgmlInstaller> findCuda(Environment environment) {
+        return new GgmlProvider().missingCuda().map(source -> new GgmlInstaller(environment, source));
     }
 
     /** What to do where {@link #find} finds none. */

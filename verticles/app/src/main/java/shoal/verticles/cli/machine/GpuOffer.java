@@ -56,7 +56,31 @@ public record GpuOffer(Environment environment, Path store) {
             GgmlInstaller.noteOffered(store);
             throw new IOException("No package manager here has ggml. " + GgmlInstaller.remedy(environment));
         }
-        return install(installer, "Install ggml with that?", isAgreed);
+        if (!install(installer, "Install ggml with that?", isAgreed)) {
+            return false;
+        }
+        try {
+            offerCuda(isAgreed);
+        } catch (IOException failed) { // The GPU still has Vulkan.
+            Terminal.printWrapped(environment, "CUDA is left out. " + ErrorLine.of(failed));
+        }
+        return true;
+    }
+
+    /** It is a question of its own, because of its size. Returns whether CUDA is installed now. */
+    public boolean offerCuda(boolean isAgreed) throws IOException, InterruptedException {
+        if (!(GgmlInstaller.findCuda(environment).orElse(null) instanceof GgmlInstaller installer)) {
+            return false;
+        }
+        Terminal.printWrapped(
+                environment,
+                "NVIDIA's cards are often faster with CUDA, whose libraries take gigabytes."
+                        + " Shoal tries both CUDA and Vulkan, and uses the faster.");
+        if (!isAgreed && !environment.isInteractive()) {
+            environment.println("To install it: shoal gpu --yes");
+            return false;
+        }
+        return install(installer, "Install CUDA too?", isAgreed);
     }
 
     /** Offers a newer ggml if the present one is too old for some models. Returns false if it is not. */

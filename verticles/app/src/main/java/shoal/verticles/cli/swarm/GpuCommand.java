@@ -46,6 +46,10 @@ public final class GpuCommand implements Callable<Integer> {
         if (idle == null ? offer.offerUpgrade(isAgreed) : !offer.make(idle, isAgreed)) {
             return CommandLine.ExitCode.OK;
         }
+        if (idle == null && offer.offerCuda(isAgreed)) { // A running process keeps the back ends that it has loaded.
+            Terminal.printWrapped(environment, "Shoal tries it at its next start: shoal restart");
+            return CommandLine.ExitCode.OK;
+        }
         if (machine == null || !machine.isRunning()) {
             Terminal.printWrapped(
                     environment, "Shoal tries this machine's GPUs when it starts. shoal doctor lists them now.");
