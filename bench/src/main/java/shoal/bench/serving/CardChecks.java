@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
@@ -97,13 +98,14 @@ record CardChecks(CardRig rig, Card card) {
         long whole = IntStream.of(same).filter(count -> count < 0).count();
         long alike = whole
                 + IntStream.of(same).filter(count -> count >= SAME_CHARACTERS).count();
-        String finding = "of %d answers at once, %d begin as the CPU's, and %d are the same throughout. The first: %s%s"
-                .formatted(
-                        found.size(),
-                        alike,
-                        whole,
-                        PROMPTS.getFirst(),
-                        found.getFirst().replaceAll("\\s+", " "));
+        String finding = String.format(
+                Locale.ROOT,
+                "of %d answers at once, %d begin as the CPU's, and %d are the same throughout. The first: %s%s",
+                found.size(),
+                alike,
+                whole,
+                PROMPTS.getFirst(),
+                found.getFirst().replaceAll("\\s+", " "));
         if (alike < LEAST_ALIKE) {
             throw new IOException(finding);
         }

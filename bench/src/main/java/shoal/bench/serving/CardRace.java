@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
@@ -53,8 +54,12 @@ record CardRace(CardRig rig, TimeBudget budget, BusyShare busy, Report report, C
         if (sizes.depth() < CardWork.TURN) {
             throw new IOException("it leaves " + slots + " users no room for answers of " + tokens + " tokens");
         } else if (sizes.depth() < depth) {
-            report.note("%s has room for %d contexts of %,d tokens, so its long prompts are shorter."
-                    .formatted(race, slots, room));
+            report.note(String.format(
+                    Locale.ROOT,
+                    "%s has room for %d contexts of %,d tokens, so its long prompts are shorter.",
+                    race,
+                    slots,
+                    room));
         }
         var sides = new LinkedHashMap<String, DailyServer.Launch>();
         sides.put(TUNED, rig.llama(race + " " + TUNED, model, tuned(card, slots, sizes, "-bs")));
@@ -112,19 +117,21 @@ record CardRace(CardRig rig, TimeBudget budget, BusyShare busy, Report report, C
                 budget.run(
                         hasAims ? ON_A_CARD : ON_THE_CPU,
                         () -> CardRig.visit(side.getValue(), server -> {
-                            progress.accept("%s: answers after %.1f s".formatted(who, server.seconds()));
+                            progress.accept(
+                                    String.format(Locale.ROOT, "%s: answers after %.1f s", who, server.seconds()));
                             for (CardWork work : works) {
                                 Figure figure = measure(work, side.getValue(), sizes, card);
                                 figures.computeIfAbsent(work, _ -> new LinkedHashMap<>())
                                         .put(name, figure);
-                                progress.accept("%s, %s: %,.0f tokens/s%s"
-                                        .formatted(
-                                                who,
-                                                work.title(sizes),
-                                                figure.rate,
-                                                figure.busy
-                                                        .map(", busy %d %%"::formatted)
-                                                        .orElse("")));
+                                progress.accept(String.format(
+                                        Locale.ROOT,
+                                        "%s, %s: %,.0f tokens/s%s",
+                                        who,
+                                        work.title(sizes),
+                                        figure.rate,
+                                        figure.busy
+                                                .map(percent -> ", busy " + percent + " %")
+                                                .orElse("")));
                                 if (name.equals(SHOAL)) {
                                     requireOnCard(server, card);
                                 }

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.SplittableRandom;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -52,7 +53,7 @@ enum CardWork {
     }
 
     String title(Sizes sizes) {
-        return title.formatted(sizes.depth);
+        return String.format(Locale.ROOT, title, sizes.depth);
     }
 
     /** Lets the server read what the work takes as known, and returns the part that is measured. All servers get the same prompts. */

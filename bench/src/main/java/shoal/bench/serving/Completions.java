@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
@@ -33,7 +34,7 @@ record Completions(int port) {
 
     /** @throws IOException if the answer has another length */
     Times ask(int[] prompt, int tokens) throws IOException {
-        String body = REQUEST.formatted(Arrays.toString(prompt), tokens);
+        String body = String.format(Locale.ROOT, REQUEST, Arrays.toString(prompt), tokens);
         String request = "POST " + PATH + " HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
                 + "Connection: close\r\nContent-Length: " + body.length() + "\r\n\r\n" + body;
         long asked = System.nanoTime();
