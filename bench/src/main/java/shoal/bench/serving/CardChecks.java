@@ -4,13 +4,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.Callable;
-import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Finds out whether Shoal computes rightly on a card. Each check returns its finding, or throws what is wrong. */
 record CardChecks(CardRig rig, Card card) {
@@ -26,10 +24,13 @@ record CardChecks(CardRig rig, Card card) {
 
     private static final int TOKENS = 40;
 
-    /** Rounding may change a close choice, after which two texts part. A wrong kernel changes the first words of most. */
-    private static final int SAME_CHARACTERS = 12;
+    /** Rounding may change a choice between tokens whose logarithms of probability are so near, after which two texts part. */
+    private static final double CLOSE = 1;
 
-    private static final int LEAST_ALIKE = 6;
+    private static final int RIVAL_TOKENS = 5;
+
+    /** Where many tokens nearly tie, a right choice may be beyond those that the CPU lists. */
+    private static final int MOST_UNEXPLAINED = 1;
 
     /** A tiny model of each family and type, on each GPU. */
     String doctor() throws IOException, InterruptedException {
@@ -83,48 +84,72 @@ record CardChecks(CardRig rig, Card card) {
     /** Eight greedy answers at once, beside those of Shoal's own kernels for the CPU. */
     String text(Path model) throws Exception {
         List<String> found = CardRig.visit(rig.shoal("text on the card", model, card.forShoal()), server -> {
-            List<String> texts = texts(server);
+            List<JsonNode> choices = choices(server, false);
             CardRace.requireOnCard(server, card);
-            return texts;
+            return choices.stream()
+                    .map(choice -> choice.path("text").asString())
+                    .toList();
         });
-        return compare(found, CardRig.visit(rig.shoal("text on the CPU", model, "cpu"), CardChecks::texts));
+        return compare(found, CardRig.visit(rig.shoal("text on the CPU", model, "cpu"), cpu -> choices(cpu, true)));
     }
 
-    static String compare(List<String> found, List<String> expected) throws IOException {
-        int[] same = IntStream.range(0, found.size())
-                .map(at -> Arrays.mismatch(
-                        found.get(at).toCharArray(), expected.get(at).toCharArray()))
-                .toArray();
-        long whole = IntStream.of(same).filter(count -> count < 0).count();
-        long alike = whole
-                + IntStream.of(same).filter(count -> count >= SAME_CHARACTERS).count();
-        String finding = String.format(
-                Locale.ROOT,
-                "of %d answers at once, %d begin as the CPU's, and %d are the same throughout. The first: %s%s",
-                found.size(),
-                alike,
-                whole,
-                PROMPTS.getFirst(),
-                found.getFirst().replaceAll("\\s+", " "));
-        if (alike < LEAST_ALIKE) {
+    /** @param expected the CPU's choices in OpenAI's form, with their probabilities */
+    static String compare(List<String> found, List<JsonNode> expected) throws IOException {
+        int same = 0;
+        int close = 0;
+        for (int at = 0; at < found.size(); at++) {
+            if (found.get(at).equals(expected.get(at).path("text").asString())) {
+                same++;
+            } else if (partsAtACloseChoice(found.get(at), expected.get(at).path("logprobs"))) {
+                close++;
+            }
+        }
+        String finding = "of " + found.size() + " answers at once, " + same + " are the CPU's, and " + close
+                + " part from it at a close choice. The first: " + PROMPTS.getFirst()
+                + found.getFirst().replaceAll("\\s+", " ");
+        if (found.size() - same - close > MOST_UNEXPLAINED) {
             throw new IOException(finding);
         }
         return finding;
     }
 
-    private static List<String> texts(DailyServer server) throws Exception {
+    private static boolean partsAtACloseChoice(String found, JsonNode logprobs) {
+        int offset = 0;
+        for (int at = 0; at < logprobs.path("tokens").size(); at++) {
+            String token = logprobs.path("tokens").path(at).asString();
+            double least = logprobs.path("token_logprobs").path(at).asDouble() - CLOSE;
+            boolean agrees = found.startsWith(token, offset);
+            for (var rival : logprobs.path("top_logprobs").path(at).properties()) {
+                // One token may be the beginning of another, and the longer one then tells which was chosen.
+                if (rival.getValue().asDouble() >= least
+                        && rival.getKey().length() > (agrees ? token.length() : 0)
+                        && found.startsWith(rival.getKey(), offset)) {
+                    return true;
+                }
+            }
+            if (!agrees) {
+                return false;
+            }
+            offset += token.length();
+        }
+        return false;
+    }
+
+    /** The card is not asked for probabilities, so that it chooses its tokens as it does for users. */
+    private static List<JsonNode> choices(DailyServer server, boolean withProbabilities) throws Exception {
         return Completions.atOnce(PROMPTS.stream()
-                .<Callable<String>>map(prompt -> () -> JsonMapper.shared()
-                        .readTree(server.ask(
-                                Completions.PATH,
-                                JsonMapper.shared()
-                                        .createObjectNode()
-                                        .put("model", "default")
-                                        .put("prompt", prompt)
-                                        .put("temperature", 0)
-                                        .put("max_tokens", TOKENS)))
-                        .at("/choices/0/text")
-                        .asString())
+                .<Callable<JsonNode>>map(prompt -> () -> {
+                    ObjectNode body = JsonMapper.shared()
+                            .createObjectNode()
+                            .put("model", "default")
+                            .put("prompt", prompt)
+                            .put("temperature", 0)
+                            .put("max_tokens", TOKENS);
+                    return JsonMapper.shared()
+                            .readTree(server.ask(
+                                    Completions.PATH, withProbabilities ? body.put("logprobs", RIVAL_TOKENS) : body))
+                            .at("/choices/0");
+                })
                 .toList());
     }
 

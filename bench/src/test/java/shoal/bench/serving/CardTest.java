@@ -8,14 +8,15 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bench.race.ModelNeeds;
 import shoal.bridge.model.StageMemory;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The parts of {@code bench card} that only a GPU or a fault would reach. */
@@ -98,13 +99,25 @@ class CardTest {
         return CardChecks.judge(JsonMapper.shared().readTree(report), Card.of(LISTING, null));
     }
 
-    @Test
-    void textsMayPartLateOrSeldom() throws IOException {
-        List<String> expected = Collections.nCopies(8, " a little girl named Lily");
-        var found = new ArrayList<>(Collections.nCopies(8, " a little girl named Mina"));
-        Collections.fill(found.subList(0, 2), " a big");
-        assertTrue(CardChecks.compare(found, expected).contains("6 begin as the CPU's, and 0 are the same"));
-        found.set(2, "");
-        assertThrows(IOException.class, () -> CardChecks.compare(found, expected));
+    @ParameterizedTest
+    @CsvSource({
+        "' a girl', true",
+        "' a boy ran', true",
+        "' an owl', true",
+        "' a stone', false",
+        "' a#', false",
+        "'', false"
+    })
+    void textsMayPartOnlyAtACloseChoice(String found, boolean isRight) throws IOException {
+        JsonNode choice = JsonMapper.shared().readTree("""
+                {"text": " a girl", "logprobs": {"tokens": [" a", " girl"], "token_logprobs": [-0.9, -0.7],
+                  "top_logprobs": [{" a": -0.9, " an": -1.0}, {" girl": -0.7, " boy": -0.9, " stone": -4}]}}""");
+        List<String> texts = List.of(found, found);
+        List<JsonNode> expected = List.of(choice, choice);
+        if (isRight) {
+            assertTrue(CardChecks.compare(texts, expected).endsWith(found));
+        } else {
+            assertThrows(IOException.class, () -> CardChecks.compare(texts, expected));
+        }
     }
 }
