@@ -885,8 +885,7 @@ public final class EnvelopeCodec {
             return has(key) ? text(key) : otherwise;
         }
 
-        @Nullable
-        String textOrNull(String key) {
+        @Nullable String textOrNull(String key) {
             return has(key) ? text(key) : null;
         }
 
@@ -901,8 +900,7 @@ public final class EnvelopeCodec {
             return has(key) ? integer(key) : otherwise;
         }
 
-        @Nullable
-        Integer integerOrNull(String key) {
+        @Nullable Integer integerOrNull(String key) {
             return has(key) ? integer(key) : null;
         }
 
@@ -953,8 +951,7 @@ public final class EnvelopeCodec {
             }
         }
 
-        @Nullable
-        Hash256 hashOrNull(String key) {
+        @Nullable Hash256 hashOrNull(String key) {
             return has(key) ? hash(key) : null;
         }
 
@@ -983,8 +980,7 @@ public final class EnvelopeCodec {
             throw wrong(key, "[first, last]");
         }
 
-        @Nullable
-        LayerRange layersOrNull(String key) {
+        @Nullable LayerRange layersOrNull(String key) {
             return has(key) ? layers(key) : null;
         }
 
@@ -1033,8 +1029,7 @@ public final class EnvelopeCodec {
             return list(key, Fields::asContact);
         }
 
-        @Nullable
-        Contact contactOrNull(String key) {
+        @Nullable Contact contactOrNull(String key) {
             return has(key) ? contact(key) : null;
         }
 

@@ -69,8 +69,7 @@ final class AnswerReplicator {
     }
 
     /** Returns who has replied, or null if the call is not under way. */
-    @Nullable
-    NodeId replied(long call, @Nullable AnswerReplicationReply reply) {
+    @Nullable NodeId replied(long call, @Nullable AnswerReplicationReply reply) {
         for (Map.Entry<NodeId, Follower> each : followers.entrySet()) {
             Follower follower = each.getValue();
             if (follower.call == call) {

@@ -79,8 +79,7 @@ final class ContextCapacity {
     }
 
     /** Returns why the stages of this route are to be set up anew now, or null. Each reason is given once. */
-    @Nullable
-    String takeReasonToRejoin(Way way) {
+    @Nullable String takeReasonToRejoin(Way way) {
         // The planner counts no spares, so it finds no fault with a node whose former layers take the room.
         dropsSpares |= isOutgrown && layers.unloadSparesOn(way);
         isOutgrown = false;

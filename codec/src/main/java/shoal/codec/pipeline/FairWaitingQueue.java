@@ -84,8 +84,7 @@ final class FairWaitingQueue {
     }
 
     /** Returns the next sequence, or null. */
-    @Nullable
-    Sequence peek() {
+    @Nullable Sequence peek() {
         Sequence first = firstAgain();
         if (first != null && requests.getOrDefault(first.user, 0) <= QueueLimits.FEW) {
             return first;

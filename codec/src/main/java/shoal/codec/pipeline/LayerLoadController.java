@@ -408,8 +408,7 @@ final class LayerLoadController {
     }
 
     /** The stage that this open ticket loads; null if the ticket is for something else. */
-    @Nullable
-    Holding stageOf(long ticket) {
+    @Nullable Holding stageOf(long ticket) {
         return transfers.get(ticket) instanceof Transfer open && open.purpose() == Purpose.STAGE
                 ? open.holding()
                 : null;

@@ -80,8 +80,7 @@ final class LayoutPlanner {
     }
 
     /** A plan that is worth its moves, or null. @param others further pipelines that could serve alone */
-    @Nullable
-    Plan better(boolean mustMove, List<Way> others) {
+    @Nullable Plan better(boolean mustMove, List<Way> others) {
         Layout layout = situation.layout();
         boolean isRevision =
                 layout.among().equals(among) && requests < 2 * layout.requests() && layout.requests() < 2 * requests;

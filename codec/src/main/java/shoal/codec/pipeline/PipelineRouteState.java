@@ -10,17 +10,14 @@ final class PipelineRouteState {
     /** New requests wait for a failover until it has made no progress for so long. Later ones are refused with the reason. */
     private static final Duration TAKE_OVER = Duration.ofSeconds(30);
 
-    @Nullable
-    Way serving;
+    @Nullable Way serving;
 
     /** The route that has just broken. Requests are still accepted, and wait for the next one. */
-    @Nullable
-    Way interrupted;
+    @Nullable Way interrupted;
 
     int interruptedContext;
 
-    @Nullable
-    PipelineSetupJob job;
+    @Nullable PipelineSetupJob job;
 
     /** Whether the last node is leaving, so that running answers finish and no new ones start. */
     boolean draining;

@@ -40,23 +40,19 @@ final class PipelineSetupJob {
     /** The positions that its stages need room for. */
     int context;
 
-    @Nullable
-    String failure;
+    @Nullable String failure;
 
     /** The layers whose load is that failure, if their node had no room for them. */
-    @Nullable
-    Holding tooLarge;
+    @Nullable Holding tooLarge;
 
     /** The node whose load is that failure, if it has another cause. */
-    @Nullable
-    NodeId unable;
+    @Nullable NodeId unable;
 
     /** Whether a node joined or left during the job, so that its failure says nothing about the next attempt. */
     boolean outdated;
 
     /** During LOADING, this is the route that waiting answers take while its last layers still arrive. */
-    @Nullable
-    Way tried;
+    @Nullable Way tried;
 
     boolean withAnswers;
     boolean passed;

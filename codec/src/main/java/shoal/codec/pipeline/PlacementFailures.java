@@ -26,8 +26,7 @@ final class PlacementFailures {
     private @Nullable NodeId suspect;
 
     /** The reason of the last failure, or null. */
-    @Nullable
-    String why() {
+    @Nullable String why() {
         return last == null ? null : last.why;
     }
 
@@ -72,8 +71,7 @@ final class PlacementFailures {
         fruitlessRounds++;
     }
 
-    @Nullable
-    NodeId takeSuspect() {
+    @Nullable NodeId takeSuspect() {
         NodeId taken = suspect;
         suspect = null;
         return taken;

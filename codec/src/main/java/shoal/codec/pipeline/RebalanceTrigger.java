@@ -121,8 +121,7 @@ final class RebalanceTrigger {
         proposed = isSearch(ticket) ? layout : proposed;
     }
 
-    @Nullable
-    Layout takeLayout() {
+    @Nullable Layout takeLayout() {
         Layout layout = proposed;
         proposed = null;
         return layout;

@@ -73,15 +73,13 @@ final class Sequence {
     private final Set<Integer> copiedStates = new HashSet<>();
 
     /** The sequence that it forks from, until the fork has happened. */
-    @Nullable
-    Sequence parent;
+    @Nullable Sequence parent;
 
     /** The number of sequences that are about to fork from it. */
     int children;
 
     /** Null unless it waits for pages that another sequence is computing. */
-    @Nullable
-    InFlightPrefix leader;
+    @Nullable InFlightPrefix leader;
 
     /** Null unless it waits for pages from the nodes' disks. */
     KvConnector.@Nullable Wait awaited;

@@ -110,8 +110,7 @@ final class ThroughputModel {
     }
 
     /** Null if one of its nodes is no candidate, or one of its stages is not made of whole parts. A node's neighbouring stages become one. */
-    @Nullable
-    Chain chain(Way way) {
+    @Nullable Chain chain(Way way) {
         var nodes = new ArrayList<Integer>();
         var ends = new ArrayList<Integer>();
         for (Holding stage : Holding.stagesOf(way)) {
@@ -183,8 +182,7 @@ final class ThroughputModel {
     }
 
     /** The cut that balances these nodes in this order; null if they cannot hold the model so. */
-    @Nullable
-    Chain cut(List<Integer> order) {
+    @Nullable Chain cut(List<Integer> order) {
         int count = order.size();
         var cost = new double[count + 1][parts + 1];
         var begin = new int[count + 1][parts + 1];

@@ -31,8 +31,7 @@ final class ExternalKvCache {
     /** What the pipeline knows and does. */
     interface Host {
         /** The arithmetic under which the stages' pages are kept now; null if they must stay in memory. */
-        @Nullable
-        Arithmetic keptAs();
+        @Nullable Arithmetic keptAs();
 
         /** Whether pages of other kernels may enter the stages. */
         boolean mayMix();

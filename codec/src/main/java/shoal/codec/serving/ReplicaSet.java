@@ -96,8 +96,7 @@ final class ReplicaSet {
         /** Whether it takes no further request, and closes after its last one. */
         boolean drains;
 
-        @Nullable
-        String failure;
+        @Nullable String failure;
 
         Hold(Pipeline pipeline) {
             this.pipeline = pipeline;
@@ -137,8 +136,7 @@ final class ReplicaSet {
         return all;
     }
 
-    @Nullable
-    ModelReplica owning(long pipeline) {
+    @Nullable ModelReplica owning(long pipeline) {
         for (ModelReplica each : all) {
             if (each.owns(pipeline)) {
                 return each;

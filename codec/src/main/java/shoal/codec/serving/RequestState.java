@@ -38,8 +38,7 @@ final class RequestState {
     boolean accepted;
     boolean started;
     /** Null while it has no session. */
-    @Nullable
-    ModelReplica replica;
+    @Nullable ModelReplica replica;
     /** How often it has moved to another pipeline for speed, or its pages were sent ahead for that. */
     int moves;
     /** What it has computed before a move is no hit of a cache, and its user pays for it. */
@@ -74,8 +73,7 @@ final class RequestState {
      */
     record Keep(int positions, long nanos, int layout) {}
 
-    @Nullable
-    Keep keep;
+    @Nullable Keep keep;
 
     /** The last wait for which a restore was begun. */
     KvConnector.@Nullable Wait awaited;
@@ -85,14 +83,11 @@ final class RequestState {
 
     final PrefillTimeEstimator pace = new PrefillTimeEstimator();
 
-    @Nullable
-    String journalId;
+    @Nullable String journalId;
 
-    @Nullable
-    ImageRows images;
+    @Nullable ImageRows images;
 
-    @Nullable
-    AuditTrail audit;
+    @Nullable AuditTrail audit;
 
     RequestState(Request request, Set<RequestFeature> features, Pipeline through) {
         this.request = request;

@@ -24,8 +24,7 @@ public interface Surroundings {
     boolean mayHaveInexactHelpers(Set<NodeId> nodes);
 
     /** Null if one of the route's nodes is gone. */
-    @Nullable
-    Pipeline pipeline(Way route);
+    @Nullable Pipeline pipeline(Way route);
 
     /** How rows are to travel to the stage that begins with this layer. */
     ActivationType activations(int layer);
@@ -34,8 +33,7 @@ public interface Surroundings {
     int rowWidth(int layer);
 
     /** As {@link shoal.codec.draft.Proposer}. */
-    @Nullable
-    Proposal lookUp(int[] text, int size);
+    @Nullable Proposal lookUp(int[] text, int size);
 
     /** Whether a draft model answers {@link EngineEffect.Draft} now. */
     boolean hasDraftModel();

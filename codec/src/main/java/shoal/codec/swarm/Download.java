@@ -285,8 +285,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         long heldBackBytes; // A part of owedBytes.
         final List<Timed> timed = new ArrayList<>();
 
-        @Nullable
-        RequestPacer pacer;
+        @Nullable RequestPacer pacer;
 
         final RateLimit limit;
 

@@ -71,8 +71,7 @@ final class SimKeepers {
         /** As Shoal 0.5, it sends no whole answer within a reply. */
         boolean repliesBare;
 
-        @Nullable
-        AnswerCopy replica;
+        @Nullable AnswerCopy replica;
 
         private @Nullable SimMachine<AnswerCopyInput, AnswerCopyEffect> driver;
         private @Nullable Object writing;

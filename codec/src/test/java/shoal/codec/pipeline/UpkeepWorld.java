@@ -76,8 +76,7 @@ final class UpkeepWorld extends PlainSurroundings {
     String waiting = "";
 
     /** Answers in the planner's place, by the ticket. */
-    @Nullable
-    LongFunction<UpkeepInput> dictated;
+    @Nullable LongFunction<UpkeepInput> dictated;
 
     /** The context that the stages offer when an engine joins them. */
     IntSupplier offer = () -> 0;

@@ -9,8 +9,7 @@ interface VisionTower extends PatchEmbedding {
     record Heads(EncoderRows queries, EncoderRows keys, EncoderRows values) {}
 
     /** Null if its positions are all learned. */
-    @Nullable
-    PatchRope rope(Patches patches);
+    @Nullable PatchRope rope(Patches patches);
 
     float scoreScale();
 

@@ -172,8 +172,7 @@ public final class Population {
         final long beganNanos = simulation.nowNanos();
         final Map<NodeId, Integer> depths = new HashMap<>();
 
-        @Nullable
-        Hash256 closest;
+        @Nullable Hash256 closest;
 
         int hops;
         int questions;
@@ -214,8 +213,7 @@ public final class Population {
         boolean hasJoined;
         long tickNanos = Long.MAX_VALUE;
 
-        @Nullable
-        Question answering;
+        @Nullable Question answering;
 
         Node() {
             int number = born++;

@@ -253,8 +253,7 @@ public final class Cluster {
     }
 
     /** Null unless exactly one coordinator leads, and has a pipeline. */
-    @Nullable
-    SimHost leader() {
+    @Nullable SimHost leader() {
         List<SimHost> all = hosts.stream().filter(SimHost::leads).toList();
         return all.size() == 1 && all.getFirst().coordinator().state.ready() != null ? all.getFirst() : null;
     }

@@ -61,8 +61,7 @@ final class SimBackups {
         final KvBackupQueue queue = new KvBackupQueue();
         SimHost spare = host;
 
-        @Nullable
-        End stream;
+        @Nullable End stream;
 
         boolean busy;
 

@@ -102,8 +102,7 @@ final class SimKvDisk {
     }
 
     /** Null unless the files have all of the subject in these layers. */
-    @Nullable
-    List<Long> read(PrefixMessage.Subject subject, LayerRange layers) {
+    @Nullable List<Long> read(PrefixMessage.Subject subject, LayerRange layers) {
         int positions = subject.pages().positions();
         if (longest(subject, layers) < positions) {
             return null;

@@ -139,8 +139,7 @@ public final class ProgramFiles {
     }
 
     /** Null for a script, and for a path that is not the program's. */
-    @Nullable
-    Path onDisk(String path) {
+    @Nullable Path onDisk(String path) {
         return files.get(path);
     }
 

@@ -76,8 +76,7 @@ public interface PeerConnection {
     }
 
     /** The host at which the peer's own machine answers; null where a relay or a known router stands between. */
-    @Nullable
-    String machineHost();
+    @Nullable String machineHost();
 
     /** {@link TrafficCounters#NONE} for a connection that can only ever be direct. */
     TrafficCounters traffic();

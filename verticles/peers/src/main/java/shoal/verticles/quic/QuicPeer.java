@@ -174,8 +174,7 @@ final class QuicPeer implements PeerConnection {
     }
 
     /** Null for plain QUIC. */
-    @Nullable
-    MigratingPath link() {
+    @Nullable MigratingPath link() {
         return link;
     }
 

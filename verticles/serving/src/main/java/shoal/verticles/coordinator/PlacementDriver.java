@@ -548,8 +548,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     /** Null until the model is known. */
-    @Nullable
-    NodeSpeeds speeds() {
+    @Nullable NodeSpeeds speeds() {
         return driver.state() == null ? null : reconciler().speeds();
     }
 

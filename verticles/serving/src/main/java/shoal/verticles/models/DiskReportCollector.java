@@ -176,8 +176,7 @@ final class DiskReportCollector {
     }
 
     /** Returns null if the machine has not replied in the time of a survey and its own. It blocks. */
-    @Nullable
-    DiskMessage ask(NodeId machine, DiskMessage.Attachment question) {
+    @Nullable DiskMessage ask(NodeId machine, DiskMessage.Attachment question) {
         return bus.await(Future.<DiskMessage>future(done -> context.runOnContext(_ -> peers.connect(machine)
                 .compose(peer -> exchange(peer, question))
                 .timeout(2 * PATIENCE_SECONDS, TimeUnit.SECONDS)

@@ -26,8 +26,7 @@ public final class InFlightRequest {
     /** The machine that has handed it on; null for a client of this one. */
     final @Nullable NodeId origin;
 
-    @Nullable
-    NodeId coordinator;
+    @Nullable NodeId coordinator;
 
     /** Null unless a prompt is being prefilled, which also happens after a failover. */
     JobMessage.GenerationEvent.@Nullable Prefilling prefill;
@@ -150,8 +149,7 @@ public final class InFlightRequest {
     }
 
     /** What is being computed for a generation; null while it waits. */
-    @Nullable
-    RequestStatus work() {
+    @Nullable RequestStatus work() {
         if (prefill != null) {
             return prefill.state();
         }

@@ -23,20 +23,16 @@ import tools.jackson.databind.node.ObjectNode;
  */
 public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedClient {
     /** The coordinator that the request's jobs go to first; null for this machine's. */
-    @Nullable
-    NodeId coordinator;
+    @Nullable NodeId coordinator;
 
     /** The model whose coordinator answers: the request's own, or another name of its weights. Null until it is routed. */
-    @Nullable
-    ModelCard served;
+    @Nullable ModelCard served;
 
     /** The request's entry in {@code shoal ps}; null unless it asks for text or vectors. */
-    @Nullable
-    InFlightRequest listed;
+    @Nullable InFlightRequest listed;
 
     /** The number of the admission that keeps the request's model loaded. */
-    @Nullable
-    Long admission;
+    @Nullable Long admission;
 
     /** Completes with the reason if an admitted request turns out to wait in vain; else never. */
     Future<String> refusal = Promise.<String>promise().future();
@@ -65,8 +61,7 @@ public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedCl
     }
 
     /** The machine that has handed the request on; null for a client of this one. */
-    @Nullable
-    NodeId forwarder() {
+    @Nullable NodeId forwarder() {
         return null;
     }
 

@@ -31,8 +31,7 @@ final class WaitingHttpClient extends WaitingClient {
     }
 
     @Override
-    @Nullable
-    NodeId forwarder() {
+    @Nullable NodeId forwarder() {
         return forwarder;
     }
 

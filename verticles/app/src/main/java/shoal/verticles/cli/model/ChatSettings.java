@@ -53,8 +53,7 @@ final class ChatSettings {
     private static final Pattern STOP_TEXT = Pattern.compile("\"(.+?)\"(?=\\s|$)|(\\S+)");
 
     @Option(names = "--system", paramLabel = "TEXT", description = "What the model is told before all.")
-    @Nullable
-    String system;
+    @Nullable String system;
 
     @Option(names = "--hidethinking", description = "Do not show the model's thoughts.")
     boolean hidesThoughts;
@@ -72,8 +71,7 @@ final class ChatSettings {
             names = {"--keep-alive", "--keepalive"},
             paramLabel = "TIME",
             description = "How long the idle model stays loaded, such as 1h; -1 for ever (default: 5m).")
-    @Nullable
-    String keepAlive;
+    @Nullable String keepAlive;
 
     @Option(
             names = "--think",
@@ -91,16 +89,13 @@ final class ChatSettings {
     private @Nullable String formatOption;
 
     /** Null to leave it to the model. */
-    @Nullable
-    String effort;
+    @Nullable String effort;
 
     /** The most tokens of a thought; null for no limit. */
-    @Nullable
-    Integer budget;
+    @Nullable Integer budget;
 
     /** The JSON schema of answers; null for any text. */
-    @Nullable
-    JsonNode schema;
+    @Nullable JsonNode schema;
 
     private final Environment environment;
     private final Map<String, Double> parameters = new TreeMap<>();

@@ -198,8 +198,7 @@ public final class LocalModel implements AutoCloseable {
     }
 
     /** Null if its experts are not paged. */
-    @Nullable
-    ExpertCounts expertCounts() {
+    @Nullable ExpertCounts expertCounts() {
         return experts == null ? null : experts.counts();
     }
 

@@ -71,8 +71,7 @@ final class RemoteImageEncoding {
     }
 
     /** Null while no node has the picture. */
-    @Nullable
-    NodeId node() {
+    @Nullable NodeId node() {
         return attempt == null ? null : node;
     }
 
