@@ -5,13 +5,10 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.prefix.KvTransferPlanner;
-import shoal.codec.wire.Sampling;
-import shoal.codec.wire.SamplingState;
 
 /**
  * Tracks the sequences that hold KV pages in the stages: running ones, and finished ones that form the prefix cache. It
@@ -219,31 +216,13 @@ final class AdmittedSequences {
     }
 
     /** The waiting sequence for which a preempted one's micro-batches must come back, or null. */
-    @Nullable
-    Sequence awaitsRoom() {
+    @Nullable Sequence awaitsRoom() {
         return awaitsRoom;
     }
 
     int cachedFor(Sequence wanted) {
         PrefixIndex.Match match = index.find(wanted, pool.hasStates());
         return match == null ? 0 : match.positions();
-    }
-
-    /** Keeps a session that the stages have restored, or releases it if it has no tokens or there is no room. */
-    void restore(long session, List<Integer> tokens, String scope) {
-        if (tokens.isEmpty() || !makeRoom(KvPagePool.pagesOf(tokens.size()), leastStates(), null)) {
-            released.add(session);
-            return;
-        }
-        var sequence = new Sequence(new Scheduler.Request(
-                session, tokens, tokens.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, ""));
-        sequence.scope = scope;
-        pool.grow(sequence.pages, tokens.size());
-        sequence.cached = tokens.size();
-        sequence.over = true;
-        sequence.whole = true;
-        restored(sequence, tokens.size());
-        keepOrRelease(sequence);
     }
 
     private int leastStates() {

@@ -289,33 +289,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** The same answer from a driver that knows each token's source and confidence. */
         record Proposed(long session, int line, List<Proposal> proposals) implements Input {}
 
-        /**
-         * The stages hold a kept prefix as this session. It counts as a finished request that later ones may fork.
-         *
-         * @param tokens whole pages; none if the restore failed, so that the stages which have the session drop it
-         * @param user whose request it was restored for
-         * @deprecated The engine restores a prefix into the waiting request's own pages.
-         */
-        @Deprecated
-        record Restored(Epoch epoch, long session, List<Integer> tokens, String user) implements Input {
-            public Restored(Epoch epoch, long session, List<Integer> tokens) {
-                this(epoch, session, tokens, "");
-            }
-        }
-
         /** The stages have been given the pages of these positions of a paused prompt. */
         record ReadElsewhere(long session, int from, int to) implements Input {}
 
         /** The prefix cache must leave room for so many positions. */
         record MakeRoom(int positions) implements Input {}
-
-        /**
-         * A sequence leaves without a word, to be submitted again {@link #asItStands}.
-         *
-         * @deprecated A sequence waits for its pages inside the scheduler.
-         */
-        @Deprecated
-        record Withdraw(long session) implements Input {}
 
         record Tick() implements Input {}
     }
@@ -485,16 +463,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     /** What this scheduler has to do. */
     public SchedulerLoad workload() {
         return workload;
-    }
-
-    /** The session of the only generation, apart from those that wait for its pages; 0 if there are none or several. */
-    public long loneSession() {
-        if (admitted.active().isEmpty()) {
-            return sequences.size() == 1 ? sequences.keySet().iterator().next() : 0;
-        }
-        return sequences.size() == admitted.followers() + 1 && admitted.active().getFirst().leader == null
-                ? admitted.active().getFirst().id()
-                : 0;
     }
 
     /** Null unless the stages are prefilling this session's prompt. */
@@ -683,22 +651,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                                 .map(token -> new Proposal(token, Proposal.Source.MODEL))
                                 .toList()));
             case Input.Proposed answer -> proposed(answer);
-            case Input.Restored restored ->
-                admitted.restore(
-                        restored.session(),
-                        state != State.DOWN && restored.epoch().equals(epoch) ? restored.tokens() : List.of(),
-                        scopes.apply(restored.user()));
             case Input.ReadElsewhere(long session, int from, int to) -> {
                 if (state == State.RUNNING) {
                     admitted.connector.appended(session, from, to);
                 }
             }
             case Input.MakeRoom(int positions) -> admitted.connector.makeRoom(positions);
-            case Input.Withdraw(long session) -> {
-                if (sequences.get(session) instanceof Sequence sequence) {
-                    end(sequence);
-                }
-            }
             case Input.Tick() -> tick(nowNanos);
         }
         switch (state) {

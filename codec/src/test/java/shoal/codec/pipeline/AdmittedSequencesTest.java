@@ -97,17 +97,6 @@ class AdmittedSequencesTest {
     }
 
     @Test
-    void aRestoredPrefixHasTheStateAtItsEndAndHandsItOn() {
-        pool.setCapacity(100, List.of(new StageTraits.Room(100, 10)));
-        admitted.restore(9, request(1, 64, 1, "").tokens(), "");
-        assertEquals(2, pool.states());
-        Sequence child = ask(1, 10, "");
-        assertEquals(List.of(64), child.snapshots.upTo(160));
-        assertEquals(5, pool.states());
-        assertEquals(6, admitted.roomForSnapshots(child, 8));
-    }
-
-    @Test
     void theYoungestOfManyRequestsMakesWayOnceItsStepIsBack() {
         pool.setCapacity(100, List.of());
         List<Sequence> many = crowd(2);
