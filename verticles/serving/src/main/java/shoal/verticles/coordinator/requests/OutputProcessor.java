@@ -3,6 +3,7 @@ package shoal.verticles.coordinator.requests;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -33,7 +34,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     private final Audits audits;
     private final ReplyDecoder decoder;
     private final Set<Integer> endTokens;
-    private final boolean logprobs;
+    private final OptionalInt alternatives;
     private final ResponseTiming clock;
     private final Consumer<JobMessage.GenerationEvent> client;
     private final Promise<Pipeline> accepted = Promise.promise();
@@ -44,21 +45,21 @@ final class OutputProcessor implements Consumer<RequestEvent> {
 
     /**
      * @param endTokens ids that end the answer and are not part of it
-     * @param logprobs whether log probabilities are told
+     * @param alternatives of how many other tokens the log probabilities are told; empty if not even the token's own is
      */
     OutputProcessor(
             CoordinatorDriver driver,
             Audits audits,
             ReplyDecoder decoder,
             Set<Integer> endTokens,
-            boolean logprobs,
+            OptionalInt alternatives,
             ResponseTiming clock,
             Consumer<JobMessage.GenerationEvent> client) {
         this.driver = driver;
         this.audits = audits;
         this.decoder = decoder;
         this.endTokens = endTokens;
-        this.logprobs = logprobs;
+        this.alternatives = alternatives;
         this.clock = clock;
         this.client = client;
     }
@@ -91,7 +92,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
         tokens++;
         client.accept(new JobMessage.GenerationEvent.Token(
                 decoder.next(token.id()),
-                logprobs ? logprobs(token.id(), token.logProbability(), token.top()) : List.of(),
+                alternatives.isPresent() ? logprobs(token.id(), token.logProbability(), token.top()) : List.of(),
                 token,
                 provenance,
                 cachedTokens));
@@ -149,7 +150,9 @@ final class OutputProcessor implements Consumer<RequestEvent> {
     /** The token itself, then the likeliest ones. */
     private List<JobMessage.Logprob> logprobs(int token, float logProbability, List<TokenLogprob> top) {
         Tokenizer tokenizer = driver.knownModel().tokenizer();
-        return Stream.concat(Stream.of(new TokenLogprob(token, logProbability)), top.stream())
+        return Stream.concat(
+                        Stream.of(new TokenLogprob(token, logProbability)),
+                        top.stream().limit(alternatives.orElse(0)))
                 .map(each -> new JobMessage.Logprob(each.token(), tokenizer.bytes(each.token(), true), each.logprob()))
                 .toList();
     }

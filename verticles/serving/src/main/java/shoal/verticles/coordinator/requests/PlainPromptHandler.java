@@ -9,6 +9,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -80,13 +81,13 @@ public record PlainPromptHandler(
     }
 
     private OutputProcessor respond(
-            List<String> stop, boolean logprobs, ResponseTiming clock, Consumer<JobMessage.GenerationEvent> client) {
+            List<String> stop, int logprobs, ResponseTiming clock, Consumer<JobMessage.GenerationEvent> client) {
         return new OutputProcessor(
                 driver,
                 audits,
                 ReplyDecoder.verbatim(driver.knownModel().tokenizer(), stop),
                 Set.of(),
-                logprobs,
+                logprobs > 0 ? OptionalInt.of(logprobs) : OptionalInt.empty(),
                 clock,
                 client);
     }
@@ -105,25 +106,24 @@ public record PlainPromptHandler(
                     Promise<Result.Generated> whole = Promise.promise();
                     var tokens = new ArrayList<Integer>();
                     var text = new StringBuilder();
-                    OutputProcessor response =
-                            respond(List.of(), false, new ResponseTiming(System.nanoTime()), news -> {
-                                switch (news) {
-                                    case JobMessage.GenerationEvent.Token piece -> {
-                                        tokens.add(piece.token().id());
-                                        text.append(text(piece.events()));
-                                    }
-                                    case JobMessage.GenerationEvent.Ended end ->
-                                        whole.complete(new Result.Generated(
-                                                prompt,
-                                                tokens,
-                                                text + text(end.events()),
-                                                end.reason().name().toLowerCase(Locale.ROOT)));
-                                    case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) ->
-                                        whole.tryFail(new CommandException(code, message));
-                                    case JobMessage.GenerationEvent.PromptScored _,
-                                            JobMessage.GenerationEvent.Prefilling _ -> {}
-                                }
-                            });
+                    OutputProcessor response = respond(List.of(), 0, new ResponseTiming(System.nanoTime()), news -> {
+                        switch (news) {
+                            case JobMessage.GenerationEvent.Token piece -> {
+                                tokens.add(piece.token().id());
+                                text.append(text(piece.events()));
+                            }
+                            case JobMessage.GenerationEvent.Ended end ->
+                                whole.complete(new Result.Generated(
+                                        prompt,
+                                        tokens,
+                                        text + text(end.events()),
+                                        end.reason().name().toLowerCase(Locale.ROOT)));
+                            case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) ->
+                                whole.tryFail(new CommandException(code, message));
+                            case JobMessage.GenerationEvent.PromptScored _,
+                                    JobMessage.GenerationEvent.Prefilling _ -> {}
+                        }
+                    });
                     engine.submit(
                             Request.generation(
                                     response.request(),
@@ -197,7 +197,7 @@ public record PlainPromptHandler(
                     .onFailure(failure -> refuse(ErrorCode.CONTEXT, failure))
                     .onSuccess(prompt -> {
                         OutputProcessor response =
-                                respond(wish.stop(), wish.sampling().logprobs() > 0, clock, this::tell);
+                                respond(wish.stop(), wish.sampling().logprobs(), clock, this::tell);
                         response.skip(had);
                         engine.submit(
                                 new Request(

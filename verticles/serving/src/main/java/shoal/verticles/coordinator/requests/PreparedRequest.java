@@ -192,7 +192,8 @@ record PreparedRequest(
                 features,
                 prompt,
                 maxTokens,
-                sampling,
+                // A stage weighs its tokens only where alternatives are asked for.
+                job.logprobs() && sampling.logprobs() == 0 ? sampling.withLogprobs(1) : sampling,
                 images,
                 progress,
                 form == null || journalled == null

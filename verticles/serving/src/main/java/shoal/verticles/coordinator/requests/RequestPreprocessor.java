@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -275,7 +276,7 @@ public final class RequestPreprocessor {
                 audits,
                 prepared.decoder(),
                 job.endTokens().further(),
-                job.logprobs(),
+                job.logprobs() ? OptionalInt.of(prepared.sampling().logprobs()) : OptionalInt.empty(),
                 clock,
                 news -> bus.tell(BusAddresses.generation(job.id()), news));
         Progress progress = prepared.progress(job);
