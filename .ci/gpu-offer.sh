@@ -25,7 +25,7 @@ cp "${1:-verticles/src/main/resources/models/stories-q8_0.gguf}" "$root/model.gg
 chroot "$root" useradd --create-home ann
 echo 'ann ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/ann"
 
-# GgmlBuilds says why ggml needs these on lavapipe.
+# lavapipe.properties says why ggml needs these on lavapipe.
 lavapipe=(VK_LOADER_DRIVERS_SELECT='*lvp*' GGML_VK_VISIBLE_DEVICES=0 GGML_VK_DISABLE_F16=1 GGML_VK_DISABLE_COOPMAT=1 GGML_VK_DISABLE_COOPMAT2=1)
 ann() { chroot --userspec=ann:ann "$root" env -i -C /tmp PATH=/usr/local/bin:/usr/bin HOME=/home/ann JAVA_HOME=/opt TERM=dumb "${lavapipe[@]}" sh -c "$1"; }
 typing() { ann "echo $1 | script -qec '$2' /dev/null"; } # ANSWER COMMAND

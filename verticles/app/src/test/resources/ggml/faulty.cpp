@@ -14,7 +14,7 @@
 extern "C" {
 void ggml_abort(const char *file, int line, const char *format, ...);
 
-const char *ggml_version() { return HAS("old") ? "0.9.1" : HAS("aged") ? "0.9.11" : HAS("new") ? "1.0.0" : REAL(ggml_version)(); }
+const char *ggml_version() { return HAS("old") ? "0.9.1" : HAS("aged") ? "0.9.11" : HAS("new") ? "99.0.0" : REAL(ggml_version)(); }
 
 const char *ggml_backend_dev_name(void *) { return "Twin0"; }
 
@@ -40,21 +40,29 @@ void *ggml_rms_norm(void *context, void *tensor, float epsilon) {
     return HAS("lies") ? tensor : REAL(ggml_rms_norm)(context, tensor, epsilon);
 }
 
-void ggml_backend_tensor_get(void *tensor, float *to, size_t offset, size_t bytes) {
-    REAL(ggml_backend_tensor_get)(tensor, to, offset, bytes);
-    if (HAS_ONCE("nan") || HAS_ONCE("nan-again")) *to = __builtin_nanf("");
+void *ggml_neg(void *context, void *tensor);
+
+// A mixture chooses fewer experts than that.
+void *ggml_top_k(void *context, void *tensor, int count) {
+    return REAL(ggml_top_k)(context, HAS("mispicks") && count > 16 ? ggml_neg(context, tensor) : tensor, count);
+}
+
+// A tensor begins with its type, and F32 is the first.
+void ggml_backend_tensor_get_async(void *backend, int *tensor, float *to, size_t offset, size_t bytes) {
+    REAL(ggml_backend_tensor_get_async)(backend, tensor, to, offset, bytes);
+    if (*tensor == 0 && (HAS_ONCE("nan") || HAS_ONCE("nan-again"))) *to = __builtin_nanf("");
 }
 
 bool ggml_backend_sched_alloc_graph(void *scheduler, void *graph) {
     return !HAS_ONCE("full") && REAL(ggml_backend_sched_alloc_graph)(scheduler, graph);
 }
 
-int ggml_backend_sched_graph_compute(void *scheduler, void *graph) {
+int ggml_backend_sched_graph_compute_async(void *scheduler, void *graph) {
     static int steps;
     if (HAS("crashes")) raise(SIGSEGV);
     if (HAS("aborts")) abort();
     if (HAS_ONCE("asserts")) ggml_abort("kernel.cpp", 7, "an assertion failed");
     if (HAS("vanishes") && ++steps > 5 && HAS_ONCE("vanishes")) throw std::runtime_error("ErrorDeviceLost");
-    return REAL(ggml_backend_sched_graph_compute)(scheduler, graph);
+    return REAL(ggml_backend_sched_graph_compute_async)(scheduler, graph);
 }
 }

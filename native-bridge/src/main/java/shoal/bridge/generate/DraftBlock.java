@@ -6,8 +6,10 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
+import shoal.bridge.model.sampling.SampledToken;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.codec.base.MalformedException;
@@ -27,16 +29,24 @@ public final class DraftBlock {
     /** While no draft is requested, the block reads so many positions at once, which makes it nearly free. */
     private static final int MOST_UNREAD = 32;
 
+    /**
+     * On a GPU each reading would change a graph and send the rows back. So the block reads only when it is to guess, and at most so many
+     * last positions. The model's states have the earlier ones in them.
+     */
+    private static final int MOST_UNREAD_ON_DEVICE = 256;
+
     private static final TokenHistory NO_HISTORY = new TokenHistory(new int[0]);
 
     private final Stage block;
     private final int hidden;
     private final int width;
     private final boolean readsModel;
+    private final boolean readsLate;
     private final float[] logits;
     private float[] modelStates = {};
     private float[] input = {};
     private float[] ownStates = {};
+    private boolean picked;
     private boolean damaged;
 
     private DraftBlock(Stage block) {
@@ -44,6 +54,7 @@ public final class DraftBlock {
         hidden = block.config().hidden();
         width = block.inputWidth();
         readsModel = block.layout().draftReadsModel();
+        readsLate = block.compiled().callsDriver() && !readsModel;
         logits = new float[block.outputWidth()];
     }
 
@@ -59,6 +70,11 @@ public final class DraftBlock {
                 .withLogitBias(model.logitBias()));
     }
 
+    /** Whether it needs the states of all positions, or only of the last ones before a guess. */
+    public boolean readsAll() {
+        return !readsLate;
+    }
+
     /** The batch of the last stage, changed so that {@link Text#follow} finds its final states afterwards. */
     public Batch observing(Batch batch) {
         modelStates = atLeast(modelStates, batch.tokenCount());
@@ -72,7 +88,7 @@ public final class DraftBlock {
 
     /** A logit behind the last guess. */
     float lastLogit(int token) {
-        return logits[token];
+        return (picked ? block.readLogits(0, logits) : logits)[token];
     }
 
     private float[] atLeast(float[] known, int rows) {
@@ -120,16 +136,31 @@ public final class DraftBlock {
             if (damaged) {
                 return;
             }
-            goTo(firstPosition);
-            for (int row = firstRow; row < firstRow + count; row++) {
+            int skipped = readsLate ? Math.max(0, count - MOST_UNREAD_ON_DEVICE) : 0;
+            goTo(firstPosition + skipped);
+            for (int row = firstRow + skipped; row < firstRow + count; row++) {
                 unread.add(Arrays.copyOfRange(modelStates, row * width, (row + 1) * width));
+            }
+            if (readsLate) {
+                forgetOldest();
+                return;
             }
             // The end of a short slice may be a draft that is taken back.
             int sure = count > 1 + Slice.MAX_DRAFTED ? unread.size() : unread.size() - count;
             if (sure >= MOST_UNREAD) {
                 int from = read;
                 consume(sure);
-                run(from, sure, Batch.Wanted.NONE);
+                run(from, sure, Batch.Wanted.NONE, 0);
+            }
+        }
+
+        private void forgetOldest() {
+            if (unread.size() > MOST_UNREAD_ON_DEVICE) {
+                List<float[]> oldest = unread.subList(0, unread.size() - MOST_UNREAD_ON_DEVICE / 2);
+                stateBefore = oldest.getLast();
+                read += oldest.size();
+                base = read;
+                oldest.clear();
             }
         }
 
@@ -147,7 +178,7 @@ public final class DraftBlock {
                     return new int[0];
                 }
                 if (last > 1) {
-                    run(from, last - 1, Batch.Wanted.NONE);
+                    run(from, last - 1, Batch.Wanted.NONE, 0);
                 }
                 // Every guess is made from the model's last position.
                 from = position - 1;
@@ -157,17 +188,29 @@ public final class DraftBlock {
             put(last, stateBefore, 0, token);
             var guesses = new int[Math.clamp(block.contextLength() - position, 0, most)];
             for (int i = 0; i < guesses.length; i++) {
-                run(from, last + 1, Batch.Wanted.LAST);
+                int picks = block.picks(sampler.deciding());
+                run(from, last + 1, Batch.Wanted.LAST, picks);
                 if (damaged) {
                     return new int[0];
                 }
-                guesses[i] = sampler.sample(logits, position + 1 + i, NO_HISTORY, SamplingState.START)
-                        .id();
+                guesses[i] = sample(sampler, picks, position + 1 + i).id();
                 put(0, ownStates, last * width, guesses[i]);
                 from += readsModel ? 0 : last + 1;
                 last = 0;
             }
             return guesses;
+        }
+
+        private SampledToken sample(Sampler sampler, int picks, int position) {
+            picked = picks > 0;
+            return picked
+                    ? sampler.sample(
+                            TopLogits.read(MemorySegment.ofArray(logits), 0, picks),
+                            () -> block.readLogits(0, logits),
+                            position,
+                            NO_HISTORY,
+                            SamplingState.START)
+                    : sampler.sample(logits, position, NO_HISTORY, SamplingState.START);
         }
 
         private void goTo(int position) {
@@ -200,8 +243,10 @@ public final class DraftBlock {
             input[row * width + hidden] = token;
         }
 
-        private void run(int from, int count, Batch.Wanted wanted) {
-            Batch batch = Batch.ofActivations(memory, from - base, count, rows(input, count), wanted);
+        private void run(int from, int count, Batch.Wanted wanted, int picks) {
+            var batch = new Batch(
+                    List.of(new Batch.Slice(memory, from - base, count, wanted, picks)),
+                    new Batch.Input.Activations(rows(input, count)));
             if (wanted == Batch.Wanted.LAST) {
                 ownStates = atLeast(ownStates, count);
                 batch = batch.withFinalStates(rows(ownStates, count));

@@ -301,9 +301,8 @@ public final class LocalGenerator implements AutoCloseable {
             // Guesses change no token, so no answer waits for the draft block's weights.
             context.useDraftBlock(drafts.usesBlock() && stages.getLast().isWhole());
             Stage last = stages.getLast();
-            int deciding = Math.min(sampler.deciding(), last.outputWidth());
-            this.picks = deciding <= last.mostPicks() ? deciding : 0;
-            this.logits = new float[picks > 0 ? 0 : last.outputWidth()];
+            this.picks = last.picks(sampler.deciding());
+            this.logits = new float[last.outputWidth()];
 
             this.window = request.prompt().clone();
             this.windowSize = window.length;
@@ -332,8 +331,8 @@ public final class LocalGenerator implements AutoCloseable {
                     drafts.computed();
                 }
                 int right = 0;
-                for (int row = 0; row <= draft.length; row++) {
-                    int token = take(output, row);
+                for (SampledToken sampled : sample(output, draft)) {
+                    int token = take(sampled);
                     if (stop != null) {
                         break;
                     }
@@ -395,22 +394,39 @@ public final class LocalGenerator implements AutoCloseable {
             }
         }
 
-        private SampledToken sample(MemorySegment output, int row) {
-            if (picks > 0) {
-                long at = row * TopLogits.rowBytes(picks, stages.getLast().outputWidth());
-                return sampler.sample(TopLogits.read(output, at, picks), history.size(), state);
+        /** Samples as far as the draft is right, before the listener can let another generation take the device and its logits. */
+        private List<SampledToken> sample(MemorySegment output, int[] draft) {
+            var chosen = new ArrayList<SampledToken>();
+            int known = history.size();
+            for (int row = 0;
+                    row == 0 || (row <= draft.length && chosen.getLast().id() == draft[row - 1]);
+                    row++) {
+                chosen.add(
+                        sample(output, row, row == 0 ? state : chosen.getLast().next()));
+                if (tokenizer.endOfGeneration().contains(chosen.getLast().id())) {
+                    break;
+                }
+                history.add(chosen.getLast().id());
             }
-            copyRow(output, row, logits);
-            return sampler.sample(logits, history, state);
+            history.truncate(known);
+            return chosen;
         }
 
-        /** Samples the next token from a row of output and tells it, or sets why it ends. */
-        private int take(MemorySegment output, int row) {
+        private SampledToken sample(MemorySegment output, int row, SamplingState before) {
+            if (picks == 0) {
+                copyRow(output, row, logits);
+                return sampler.sample(logits, history, before);
+            }
+            TopLogits top = TopLogits.read(output, row * TopLogits.rowBytes(picks, logits.length), picks);
+            return sampler.sample(top, () -> stages.getLast().readLogits(row, logits), history.size(), history, before);
+        }
+
+        /** Tells the next token, or sets why it ends. */
+        private int take(SampledToken sampled) {
             if (!listener.wantsMore()) {
                 stop = Generation.Stop.CANCELLED;
                 return -1;
             }
-            SampledToken sampled = sample(output, row);
             state = sampled.next();
             int id = sampled.id();
             if (tokenizer.endOfGeneration().contains(id)) {
@@ -527,8 +543,7 @@ public final class LocalGenerator implements AutoCloseable {
          * @param goesOn asked before each part of a long prompt
          * @return null if it does not go on; what was computed is kept
          */
-        @Nullable
-        MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
+        @Nullable MemorySegment run(int[] tokens, int sure, int count, int rows, int picks, BooleanSupplier goesOn) {
             try {
                 return runOnce(tokens, sure, count, rows, picks, goesOn);
             } catch (CacheLostException lost) {

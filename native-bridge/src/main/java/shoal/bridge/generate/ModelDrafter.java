@@ -56,7 +56,7 @@ public final class ModelDrafter implements Drafter {
 
     private static Sampler samplerLike(Sampling sampling, Tokenizer large) {
         return Sampler.of(
-                sampling.withGrammar("").withMirostat(null).withLogprobs(0).banning(large.suppressed()), large);
+                sampling.withGrammar("").withMirostat(null).withLogprobs(1).banning(large.suppressed()), large);
     }
 
     /** Guesses for another generation from now on. What was computed of a common beginning stays. */

@@ -2,8 +2,10 @@ package shoal.bridge.gpu;
 
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -11,11 +13,13 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.DeviceVerdict;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.ggml.GgmlKernels;
 import shoal.bridge.kernel.ggml.GgmlStage;
@@ -49,7 +53,14 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
     /** Some GPUs read the host's pages more slowly than their own. Saving the copy is worth this much time. */
     private static final double MOST_IMPORT_COST = 1.1;
 
+    /** A GPU picks from a longer row in several rounds. */
+    private static final int LARGE_VOCABULARY = 20_480;
+
     private static Recipe layer(int hidden) {
+        return layer(hidden, 512);
+    }
+
+    private static Recipe layer(int hidden, int vocabulary) {
         return new Recipe(
                 "a layer",
                 Recipe.Family.LLAMA,
@@ -59,7 +70,7 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
                 hidden / 256,
                 64,
                 3 * hidden,
-                512,
+                vocabulary,
                 512,
                 10_000,
                 0,
@@ -90,7 +101,60 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
                         100 * error);
             }
         }
-        return "";
+        return crowdFault();
+    }
+
+    /** Three sequences take two steps together, and the device picks each one's highest logits. */
+    private String crowdFault() {
+        Recipe recipe = layer(512, LARGE_VOCABULARY);
+        try (var model = new RandomSource(recipe, FileType.Q4_K_M, 1);
+                Stage there = open(model, recipe, device);
+                Stage here = open(model, recipe, reference)) {
+            List<SequenceMemory> crowd =
+                    Stream.generate(there::openSequence).limit(3).toList();
+            List<SequenceMemory> twins =
+                    Stream.generate(here::openSequence).limit(3).toList();
+            for (int picks : new int[] {there.picks(41), there.picks(TopLogits.MOST)}) {
+                MemorySegment wanted = step(here, twins, 0);
+                MemorySegment given = step(there, crowd, picks);
+                for (int row = 0; row < crowd.size(); row++) {
+                    float[] found = picks == 0 ? row(given, row) : there.readLogits(row, new float[LARGE_VOCABULARY]);
+                    if (!(distance(found, row(wanted, row), 0, LARGE_VOCABULARY) <= TOLERANCE)) {
+                        return "it computes several sequences at once wrongly";
+                    }
+                    if (picks > 0
+                            && !areHighest(TopLogits.read(given, row * TopLogits.rowBytes(picks, 0), picks), found)) {
+                        return "it picks the likeliest tokens wrongly";
+                    }
+                }
+            }
+            return "";
+        }
+    }
+
+    private MemorySegment step(Stage stage, List<SequenceMemory> sequences, int picks) {
+        int at = sequences.getFirst().length();
+        int[] ids = new SplittableRandom(at)
+                .ints(sequences.size(), 0, LARGE_VOCABULARY)
+                .toArray();
+        var batch = new Batch(
+                sequences.stream()
+                        .map(sequence -> new Batch.Slice(sequence, at, 1, Batch.Wanted.LAST, picks))
+                        .toList(),
+                new Batch.Input.Tokens(ids));
+        return MemorySegment.ofArray(run(stage, batch));
+    }
+
+    private static float[] row(MemorySegment logits, int row) {
+        long bytes = TopLogits.rowBytes(0, LARGE_VOCABULARY);
+        return logits.asSlice(row * bytes, bytes).toArray(ValueLayout.JAVA_FLOAT);
+    }
+
+    private static boolean areHighest(TopLogits top, float[] row) {
+        float[] rising = row.clone();
+        Arrays.sort(rising);
+        return IntStream.range(0, top.ids().length)
+                .allMatch(i -> top.logits()[i] == rising[row.length - 1 - i] && top.logits()[i] == row[top.ids()[i]]);
     }
 
     void checkAll(BiConsumer<String, String> results) {
@@ -225,10 +289,13 @@ record DeviceTrial(GgmlKernels device, Kernels reference, Runnable progress) {
         int[] ids = new SplittableRandom(sequence.length())
                 .ints(tokens, 0, stage.config().vocabulary())
                 .toArray();
-        float[] logits = new float[tokens * stage.outputWidth()];
+        return run(stage, Batch.ofTokens(sequence, sequence.length(), ids, Batch.Wanted.ALL));
+    }
+
+    private float[] run(Stage stage, Batch batch) {
+        float[] logits = new float[(int) (stage.outputBytes(batch) / Float.BYTES)];
         try {
-            stage.run(
-                    Batch.ofTokens(sequence, sequence.length(), ids, Batch.Wanted.ALL), MemorySegment.ofArray(logits));
+            stage.run(batch, MemorySegment.ofArray(logits));
         } finally {
             device.requireNoFailure(); // The CPU that stands in for it must not pass its trial.
         }

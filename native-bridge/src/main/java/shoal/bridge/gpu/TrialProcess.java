@@ -26,7 +26,7 @@ record TrialProcess(GgmlFiles files, Map<String, String> environment, KernelCach
     private static final System.Logger LOG = System.getLogger(TrialProcess.class.getName());
 
     /** It changes with the trial. */
-    private static final String VERSION = "2";
+    private static final String VERSION = "3";
 
     /** A driver's first start may compile shaders for minutes. */
     private static final Duration MOST_SILENCE = Duration.ofMinutes(5);

@@ -1,5 +1,7 @@
 package shoal.bridge.kernel;
 
+import java.lang.foreign.MemorySegment;
+
 /** A {@link StageProgram} ready to run. One batch at a time; further callers wait. */
 public interface CompiledStage extends AutoCloseable {
     /** Memory for one sequence of at most capacity positions; the caller closes it. */
@@ -49,6 +51,38 @@ public interface CompiledStage extends AutoCloseable {
     /** How many of a row's highest logits it picks by itself, at most; 0 if it gives whole rows alone. */
     default int mostPicks() {
         return 0;
+    }
+
+    /**
+     * Reads a whole row of the last batch, from which it has {@linkplain #mostPicks picked}.
+     *
+     * @param row counts the batch's wanted rows
+     */
+    default void readLogits(int row, MemorySegment to) {
+        throw new UnsupportedOperationException("these kernels give whole rows");
+    }
+
+    /** Whether its device computes a batch that is {@linkplain #queue queued} while the caller does something else. */
+    default boolean queues() {
+        return false;
+    }
+
+    /**
+     * Prepares a batch of text, also while the one before it is still computing. The caller may fill in its token ids until it calls
+     * {@link PausedBatch#start}. {@link PausedBatch#goOn} waits for all its layers.
+     */
+    default PausedBatch queue(StageBatch batch) {
+        throw new UnsupportedOperationException("these kernels compute on the caller's thread");
+    }
+
+    /** Whether batches run faster within {@link ExpendableThread#run}. */
+    default boolean callsDriver() {
+        return false;
+    }
+
+    /** Whether any thread may copy out of a sequence that it owns, without holding up the batches for long. */
+    default boolean exportsBesideBatches() {
+        return false;
     }
 
     /** For how many positions of all sequences its device has memory. */

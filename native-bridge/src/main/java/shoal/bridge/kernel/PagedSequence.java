@@ -310,7 +310,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
 
     @Override
     public void copyTo(KeyValuePages to) {
-        synchronized (lock) {
+        synchronized (exportLock()) {
             requireOpen();
             to.requireHeldBy(shape, length);
             copyPages(to, false);
@@ -350,7 +350,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
 
     @Override
     public void copySnapshotTo(int at, MemorySegment to) {
-        synchronized (lock) {
+        synchronized (exportLock()) {
             requireSnapshotSize(to);
             copySnapshot(at, stateAt(at), to.fill((byte) 0), false);
         }
@@ -376,7 +376,7 @@ public abstract class PagedSequence<B> implements SequenceMemory {
             MemorySegment bytes = host.asSlice(offset, part.snapshotBytes(shape.type()));
             offset += bytes.byteSize();
             if (part.pool() == CachePart.Pool.STATES && block != null) {
-                states.copy(i, List.of(block), bytes, inwards);
+                copyState(i, block, at, bytes, inwards);
             } else if (part.pool() == CachePart.Pool.WINDOW) {
                 int first = windowStart(at, part.window());
                 window.copy(i, first, at, bytes, inwards);
@@ -385,6 +385,16 @@ public abstract class PagedSequence<B> implements SequenceMemory {
                 }
             }
         }
+    }
+
+    /** Copies one part of the state at a length. */
+    protected void copyState(int part, B block, int at, MemorySegment host, boolean inwards) {
+        states.copy(part, List.of(block), host, inwards);
+    }
+
+    /** Is held during a whole export. Kernels whose pools lock each copy themselves can let batches in between. */
+    protected Object exportLock() {
+        return lock;
     }
 
     private void requireSnapshotSize(MemorySegment bytes) {

@@ -15,6 +15,14 @@ public interface PausedBatch {
      */
     void goOn(int layers);
 
+    /** Hands a {@linkplain CompiledStage#queue queued} batch to the device, and returns at once. */
+    default void start() {}
+
+    /** Whether its stage has run another batch since it was queued, so that it can only be abandoned. */
+    default boolean isOvertaken() {
+        return false;
+    }
+
     /** Gives up a batch that is not done. Its positions then hold nothing of use, so the caller cuts them off. */
     default void abandon() {}
 }

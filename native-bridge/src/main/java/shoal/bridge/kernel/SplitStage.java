@@ -191,6 +191,11 @@ final class SplitStage implements CompiledStage {
     }
 
     @Override
+    public void readLogits(int row, MemorySegment to) {
+        parts.getLast().stage().readLogits(row, to);
+    }
+
+    @Override
     public synchronized void run(StageBatch batch) {
         for (int i = 0; i < batch.slices().size(); i++) {
             if (!(batch.slices().get(i).sequence() instanceof Sequence sequence) || sequence.stage() != this) {

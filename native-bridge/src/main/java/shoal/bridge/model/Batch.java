@@ -1,6 +1,7 @@
 package shoal.bridge.model;
 
 import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -118,9 +119,13 @@ public record Batch(
 
     /** For each of {@link #wantedRows} how many logits are picked. */
     int[] picks() {
-        return slices.stream()
-                .flatMapToInt(slice -> IntStream.generate(slice::picks).limit(slice.wantedCount()))
-                .toArray();
+        int[] picks = new int[wantedCount()];
+        int row = 0;
+        for (Slice slice : slices) {
+            Arrays.fill(picks, row, row + slice.wantedCount(), slice.picks());
+            row += slice.wantedCount();
+        }
+        return picks;
     }
 
     /** Indices into the batch's tokens, rising. */

@@ -4,6 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheFormat;
@@ -54,59 +55,11 @@ public final class Stage implements AutoCloseable {
         public static final Extras NONE = new Extras(() -> null, List.of());
     }
 
-    /** @param source the weights, which are scanned for damage if a result is not finite */
-    public Stage(
-            ModelConfig config,
-            LayerRange range,
-            CompiledStage compiled,
-            int contextLength,
-            StageMemory memory,
-            TensorSource source) {
-        this(config, range, compiled, contextLength, memory, source, null);
-    }
-
-    /** @param pooling null for a model that generates text */
-    public Stage(
-            ModelConfig config,
-            LayerRange range,
-            CompiledStage compiled,
-            int contextLength,
-            StageMemory memory,
-            TensorSource source,
-            @Nullable Pooling pooling) {
-        this(
-                new ModelLayout.Builder(config).attentionEverywhere().build(),
-                range,
-                compiled,
-                contextLength,
-                memory,
-                source,
-                pooling,
-                Extras.NONE);
-    }
-
-    public Stage(
-            ModelLayout layout,
-            LayerRange range,
-            CompiledStage compiled,
-            int contextLength,
-            StageMemory memory,
-            TensorSource source,
-            @Nullable Pooling pooling,
-            Extras extras) {
-        this(
-                layout,
-                range,
-                compiled,
-                contextLength,
-                memory,
-                source,
-                pooling,
-                extras,
-                StageArithmetic.CPU.withCache(CacheFormat.F32.label()));
-    }
-
-    /** The same, with what the program was compiled for. */
+    /**
+     * @param source the weights, which are scanned for damage if a result is not finite
+     * @param pooling null for a model that generates text
+     * @param arithmetic what the program was compiled for
+     */
     public Stage(
             ModelLayout layout,
             LayerRange range,
@@ -255,7 +208,18 @@ public final class Stage implements AutoCloseable {
 
     /** Returns the largest top-k that the stage can select by itself, or 0 if it returns only whole rows of logits. */
     public int mostPicks() {
-        return isLast() ? compiled.mostPicks() : 0;
+        return isLast() && pooling == null ? compiled.mostPicks() : 0;
+    }
+
+    /** The picks of a slice whose tokens so many of the highest logits decide; 0 for whole rows. */
+    public int picks(int deciding) {
+        return deciding <= mostPicks() && 2 * deciding < outputWidth() ? deciding : 0;
+    }
+
+    /** As {@link CompiledStage#readLogits}. Returns the array that it has filled. */
+    public float[] readLogits(int row, float[] to) {
+        compiled.readLogits(row, MemorySegment.ofArray(to));
+        return to;
     }
 
     /** Describes which layers run on which device, or is empty if all run on the requested one. */
@@ -310,7 +274,7 @@ public final class Stage implements AutoCloseable {
         } catch (NoNumberException _) {
             throw notFinite(batch.slices().getFirst().sequence(), !isInputFinite(batch), range.count());
         }
-        if (!isFinite(output, outputBytes(batch))) {
+        if (!isFinite(batch, output)) {
             throw notFinite(batch.slices().getFirst().sequence(), !isInputFinite(batch), range.count());
         }
     }
@@ -327,18 +291,18 @@ public final class Stage implements AutoCloseable {
     /** A batch that waits for layers to arrive. Only one thread may use it at a time. */
     public final class Waiting {
         private final MemorySegment output;
-        private final long outputBytes;
+        private final Batch batch;
         private final boolean isInputFinite;
         private final SequenceMemory cache;
         private final PausedBatch paused;
 
-        private Waiting(Batch batch, MemorySegment output, int layers) {
+        private Waiting(Batch batch, MemorySegment output, int layers, Function<StageBatch, PausedBatch> beginning) {
             this.output = output;
             cache = batch.slices().getFirst().sequence();
-            outputBytes = outputBytes(batch);
+            this.batch = batch;
             isInputFinite = isInputFinite(batch);
             try {
-                paused = compiled.begin(checked(batch, output), layers);
+                paused = beginning.apply(checked(batch, output));
             } catch (NoNumberException _) {
                 throw notFinite(cache, !isInputFinite, layers);
             }
@@ -365,13 +329,23 @@ public final class Stage implements AutoCloseable {
             look();
         }
 
+        /** As {@link PausedBatch#start}. */
+        public void start() {
+            paused.start();
+        }
+
+        /** As {@link PausedBatch#isOvertaken}. */
+        public boolean isOvertaken() {
+            return paused.isOvertaken();
+        }
+
         /** As {@link PausedBatch#abandon}. */
         public void abandon() {
             paused.abandon();
         }
 
         private void look() {
-            if (isDone() && !isFinite(output, outputBytes)) {
+            if (isDone() && !isFinite(batch, output)) {
                 throw notFinite(cache, !isInputFinite, range.count());
             }
         }
@@ -384,7 +358,12 @@ public final class Stage implements AutoCloseable {
      * @param layers how many layers to compute now
      */
     public Waiting begin(Batch batch, MemorySegment output, int layers) {
-        return new Waiting(batch, output, layers);
+        return new Waiting(batch, output, layers, checked -> compiled.begin(checked, layers));
+    }
+
+    /** As {@link CompiledStage#queue}. The output must stay valid. */
+    public Waiting queue(Batch batch, MemorySegment output) {
+        return new Waiting(batch, output, range.count(), compiled::queue);
     }
 
     private StageBatch checked(Batch batch, MemorySegment output) {
@@ -431,6 +410,22 @@ public final class Stage implements AutoCloseable {
                 cache.mayOverflowUnnoticed() ? ", or " + cache.shape().type().overflowMessage() : "";
         return new MalformedException("the results of layers " + computed
                 + " are no finite numbers, though all weights are: they grow beyond what fits in 32 bits" + orCache);
+    }
+
+    private boolean isFinite(Batch batch, MemorySegment output) {
+        if (!isLast()) {
+            return isFinite(output, outputBytes(batch));
+        }
+        long at = 0;
+        for (int picks : batch.picks()) {
+            if (!isFinite(
+                    output.asSlice(picks == 0 ? at : at + Float.BYTES),
+                    (long) Float.BYTES * (picks == 0 ? outputWidth() : picks))) {
+                return false;
+            }
+            at += TopLogits.rowBytes(picks, outputWidth());
+        }
+        return true;
     }
 
     /** Only an exponent of all ones carries into the sign bit. The JIT compiler vectorises this, which it may not do to a float sum. */

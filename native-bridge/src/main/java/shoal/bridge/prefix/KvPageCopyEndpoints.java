@@ -27,7 +27,7 @@ public final class KvPageCopyEndpoints {
     private KvPageCopyEndpoints() {}
 
     public static Reader reader(SharedStage stage, SequenceMemory memory) {
-        return pages -> stage.run(() -> memory.copyTo(pages));
+        return pages -> stage.export(() -> memory.copyTo(pages));
     }
 
     public static Writer writer(SharedStage stage, SequenceMemory memory) {

@@ -85,7 +85,7 @@ public final class PrefixStates {
         try (Arena arena = Arena.ofShared()) {
             MemorySegment snapshot = arena.allocate(shape.snapshotBytes(), 64);
             for (int length : header.snapshots()) {
-                shared.run(() -> memory.copySnapshotTo(from + length, snapshot));
+                shared.export(() -> memory.copySnapshotTo(from + length, snapshot));
                 for (int part = 0; part < shape.parts().size(); part++) {
                     if (header.parts().get(part).snapshotBytes() > 0) {
                         writer.write(

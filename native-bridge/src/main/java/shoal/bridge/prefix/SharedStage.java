@@ -18,6 +18,15 @@ public interface SharedStage {
         });
     }
 
+    /** Copies out of a sequence that only the caller uses. */
+    default void export(Runnable copying) {
+        if (stage().compiled().exportsBesideBatches()) {
+            copying.run();
+        } else {
+            run(copying);
+        }
+    }
+
     /** Closes one of its sequences, unless the stage has gone with all of them. */
     default void close(SequenceMemory memory) {
         run(memory::close);

@@ -180,7 +180,7 @@ class DeviceModelsTest {
                         StageSettings.of(kernels))) {
             Sampler sampler = Sampler.of(topK == 0 ? Sampling.GREEDY : new Sampling(0.9f, topK, 0.95f, 0, 5));
             int picks = sampler.deciding();
-            assertEquals(Math.max(1, topK), picks);
+            assertEquals(Math.max(1, topK) + 1, picks);
             assertEquals(generated(stage, sampler, 0), generated(stage, sampler, picks));
         }
     }
@@ -202,7 +202,12 @@ class DeviceModelsTest {
                 SampledToken sampled = picks == 0
                         ? sampler.sample(
                                 output.toArray(ValueLayout.JAVA_FLOAT), tokens.size(), new TokenHistory(0), state)
-                        : sampler.sample(TopLogits.read(output, 0, picks), tokens.size(), state);
+                        : sampler.sample(
+                                TopLogits.read(output, 0, picks),
+                                () -> stage.readLogits(0, new float[stage.outputWidth()]),
+                                tokens.size(),
+                                new TokenHistory(0),
+                                state);
                 state = sampled.next();
                 tokens.add(sampled.id());
             }

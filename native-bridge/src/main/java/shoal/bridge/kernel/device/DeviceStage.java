@@ -80,6 +80,17 @@ final class DeviceStage implements CompiledStage {
     }
 
     @Override
+    public void readLogits(int row, MemorySegment to) {
+        synchronized (device) {
+            try {
+                device.read(room.slot(program.output()).values(), row * to.byteSize(), to);
+            } catch (DeviceException failure) {
+                throw failure.lost() ? lost(failure) : failure;
+            }
+        }
+    }
+
+    @Override
     public void run(StageBatch batch) {
         synchronized (device) {
             if (closed) {

@@ -46,6 +46,10 @@ public abstract class NumberedBlocks implements BlockPool<Integer> {
         taken.set(block, --holders[block] > 0);
     }
 
+    public final boolean isTaken(int block) {
+        return taken.get(block);
+    }
+
     /** A block that several hold counts once. */
     public final int used() {
         return taken.cardinality();

@@ -4,11 +4,14 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RelativeAttention;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
@@ -25,11 +28,13 @@ final class AttentionLowering {
     private final GraphBuilder graph;
     private final Tensors tensors;
     private final CacheShape cache;
+    private final CellLists lists;
 
     AttentionLowering(GraphBuilder graph) {
         this.graph = graph;
         tensors = graph.tensors;
         cache = graph.buffers.program.cache();
+        lists = new CellLists(graph);
     }
 
     void temper(RowOp.ScaleByPosition op) {
@@ -148,13 +153,12 @@ final class AttentionLowering {
         attend(op, mask(op.part(), op.scores().window(), false, null, 0));
     }
 
-    private Tensor mask(int part, int window, boolean chunked, @Nullable HostRows ahead, int reach) {
-        CachePart.Pool pool = cache.part(part).pool();
-        var mask = new Mask(pool, graph.shape.cells(pool), window, chunked, ahead, reach);
-        return graph.inputs.add(mask, GgmlType.F16, Tensors.shape(mask.cells().count(), graph.rows()), mask::write);
+    private Function<PassShape.Queries, Mask> mask(
+            int part, int window, boolean chunked, @Nullable HostRows ahead, int reach) {
+        return queries -> new Mask(cache.part(part).pool(), queries, window, chunked, ahead, reach);
     }
 
-    private void attend(Op.Attention op, Tensor mask) {
+    private void attend(Op.Attention op, Function<PassShape.Queries, Mask> mask) {
         attend(
                 new CacheOp.AttendRows(
                         op.layer(),
@@ -168,32 +172,119 @@ final class AttentionLowering {
                 mask);
     }
 
-    private void attend(CacheOp.AttendRows op, Tensor mask) {
-        List<Tensor> planes = graph.buffers.cache(op.part()).planes();
-        Tensor attended = attend(
-                op,
-                graph.read(op.queries()),
-                planes.getFirst(),
-                planes.getLast(),
-                graph.shape.cells(cache.part(op.part()).pool()),
-                mask);
-        graph.write(op.out(), attended);
+    private void attend(CacheOp.AttendRows op, Function<PassShape.Queries, Mask> masks) {
+        RelativeAttention relative = RelativeAttention.of(op);
+        Tensor all = graph.read(op.queries());
+        Tensor queries =
+                relative == null ? all : tensors.copy(tensors.columns(all, 0, (long) op.heads() * relative.keySize()));
+        Tensor biases = relative == null ? null : biases(relative, all, op.heads());
+        graph.join(
+                op.out(),
+                graph.shape.queries().stream()
+                        .map(group -> attend(op, queries, biases, masks.apply(group)))
+                        .toList());
     }
 
-    Tensor attend(CacheOp.AttendRows op, Tensor queries, Tensor keys, Tensor values, Pass.Range cells, Tensor mask) {
-        var flash = new FlashAttention(tensors, graph.buffers.main().launchFlops, op.scores(), node -> {
-            if (op.scores().sinks() instanceof float[] sinks) {
-                tensors.ggml.call(Fn.FLASH_ATTN_EXT_ADD_SINKS, node, graph.weights.numbers(sinks, sinks.length));
-            }
-            if (graph.buffers.isOnHost(op.part())) {
-                graph.onHost.add(node);
+    private Tensor attend(CacheOp.AttendRows op, Tensor queries, @Nullable Tensor biases, Mask mask) {
+        PassShape.Queries group = mask.queries();
+        PassShape.Cells cells = mask.cells();
+        List<Tensor> planes = graph.buffers.cache(op.part()).planes();
+        var flash = flash(op, (node, tokens) -> {
+            if (biases != null) {
+                addBiases(node, tokens, biases, mask);
             }
         });
+        var rows = cells.isListed()
+                ? new Pass.Range(0, (int) planes.getFirst().size(1))
+                : new Pass.Range(cells.first(), cells.count());
         return flash.attend(
                 queries,
+                new Pass.Range(group.first(), group.tokens()),
                 op.heads(),
-                flash.byHead(keys, cells, 0, op.queries().width() / op.heads(), op.kvHeads()),
-                flash.byHead(values, cells, op.valuesAt(), op.out().width() / op.heads(), op.kvHeads()),
-                mask);
+                new FlashAttention.Context(
+                        flash.byHead(planes.getFirst(), rows, 0, (int) queries.size(0) / op.heads(), op.kvHeads()),
+                        flash.byHead(
+                                planes.getLast(), rows, op.valuesAt(), op.out().width() / op.heads(), op.kvHeads()),
+                        graph.inputs.add(
+                                mask,
+                                GgmlType.F16,
+                                Tensors.shape(cells.count(), group.each(), 1, group.lists()),
+                                mask::write),
+                        cells.isListed() ? lists.of(group, mask.pool()) : null));
+    }
+
+    /** Attends to rows that are keys and values at once, and that a run has gathered. */
+    Tensor attendGathered(CacheOp.AttendRows op, Tensor queries, Tensor rows, Tensor mask) {
+        var flash = flash(op, (_, _) -> {});
+        var all = new Pass.Range(0, (int) rows.size(1));
+        return flash.attend(
+                queries,
+                new Pass.Range(0, (int) queries.size(1)),
+                op.heads(),
+                new FlashAttention.Context(
+                        flash.byHead(rows, all, 0, op.queries().width() / op.heads(), op.kvHeads()),
+                        flash.byHead(rows, all, op.valuesAt(), op.out().width() / op.heads(), op.kvHeads()),
+                        mask,
+                        null));
+    }
+
+    private FlashAttention flash(CacheOp.AttendRows op, BiConsumer<Tensor, Pass.Range> eachNode) {
+        return new FlashAttention(
+                tensors, graph.buffers.main().launchFlops, op.scores(), eachNode.andThen((node, _) -> {
+                    if (op.scores().sinks() instanceof float[] sinks) {
+                        tensors.ggml.call(
+                                tensors.ggml.either(Fn.FLASH_ATTN_EXT_SET_SINKS, Fn.FLASH_ATTN_EXT_ADD_SINKS),
+                                node,
+                                RelativeAttention.of(op) == null
+                                        ? graph.weights.numbers(sinks, sinks.length)
+                                        : graph.zeros(op.heads()));
+                    }
+                    if (graph.buffers.isOnHost(op.part())) {
+                        graph.onHost.add(node);
+                    }
+                }));
+    }
+
+    /**
+     * Returns (extent + 1, heads, tokens), the bias at each distance and beyond the last. ggml has one sink for all tokens, so each token's
+     * own is taken off its scores, and the sink is zero.
+     */
+    private Tensor biases(RelativeAttention relative, Tensor rows, int heads) {
+        int size = relative.states();
+        int extent = relative.extent();
+        Tensor table = graph.weights.derived(List.of("by distance", relative.table()), size, () -> {
+            float[] byDistance = new float[size * (extent + 1)];
+            for (int i = 0; i < size * extent; i++) {
+                byDistance[i] = relative.table()[i % size * extent + i / size];
+            }
+            return byDistance;
+        });
+        long first = (long) heads * relative.keySize();
+        Tensor states = tensors.copy(tensors.columns(rows, first, (long) heads * size));
+        Tensor sinks = tensors.copy(tensors.columns(rows, first + (long) heads * size, heads));
+        long count = (long) heads * graph.rows();
+        Tensor biases = tensors.apply(
+                Fn.SUB, tensors.product(table, tensors.reshape(states, size, count)), tensors.reshape(sinks, 1, count));
+        return tensors.reshape(biases, extent + 1, heads, graph.rows());
+    }
+
+    private void addBiases(Tensor node, Pass.Range tokens, Tensor biases, Mask mask) {
+        long cells = mask.cells().count();
+        int limit = (int) biases.size(0) - 1;
+        Tensor distances = graph.inputs.add(
+                List.of(mask, limit),
+                GgmlType.I32,
+                Tensors.shape(cells, mask.queries().tokens()),
+                (pass, to) -> mask.writeDistances(pass, to, limit));
+        tensors.ggml.call(
+                tensors.ggml.either(Fn.FLASH_ATTN_EXT_SET_BIAS, Fn.FLASH_ATTN_EXT_ADD_INDEXED_BIAS),
+                node,
+                tensors.part(
+                        biases,
+                        tokens.first() * biases.size(0) * biases.size(1),
+                        limit + 1,
+                        biases.size(1),
+                        tokens.count()),
+                tensors.part(distances, (tokens.first() - mask.queries().first()) * cells, cells, tokens.count()));
     }
 }

@@ -26,6 +26,7 @@ final class Backend implements AutoCloseable {
     private final boolean hasSiblings;
     private long usedBytes;
     private long largestTensorBytes;
+    private boolean isBusy;
 
     /** The most work of one operation. Windows resets a driver after two seconds, and Linux after ten. Apple's GPUs and CPUs have no such limit. */
     double launchFlops;
@@ -147,13 +148,39 @@ final class Backend implements AutoCloseable {
         return new DeviceException(device.id() + " is out of memory");
     }
 
+    /** Copies behind all that is queued. The host's memory must stay as it is until {@link #finish}. */
+    void queueCopy(Tensor tensor, long offset, MemorySegment host, boolean inwards) {
+        isBusy = true;
+        ggml.call(
+                inwards ? Fn.BACKEND_TENSOR_SET_ASYNC : Fn.BACKEND_TENSOR_GET_ASYNC,
+                address,
+                tensor,
+                host,
+                offset,
+                host.byteSize());
+    }
+
+    void noteQueued() {
+        isBusy = true;
+    }
+
+    /** Waits for all that is queued. */
+    void finish() {
+        if (isBusy) {
+            isBusy = false;
+            ggml.call(Fn.BACKEND_SYNCHRONIZE, address);
+        }
+    }
+
     void free(long buffer) {
+        finish();
         usedBytes -= ggml.call(Fn.BACKEND_BUFFER_GET_SIZE, buffer);
         ggml.call(Fn.BACKEND_BUFFER_FREE, buffer);
     }
 
     @Override
     public void close() {
+        finish();
         ggml.call(Fn.BACKEND_FREE, address);
         if (threadPool != 0) {
             own("ggml_threadpool_free", "v:p").call(threadPool);

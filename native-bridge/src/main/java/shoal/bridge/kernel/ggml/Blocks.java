@@ -30,11 +30,11 @@ final class Blocks extends NumberedBlocks {
 
     @Override
     protected void copyBlock(int from, int to) {
-        stage.copyBlock(pool, layout.slotOf(from), layout.slotOf(to));
+        stage.copyBlock(pool, from, to);
     }
 
     @Override
     public void copy(int part, List<Integer> blocks, MemorySegment host, boolean inwards) {
-        stage.copyBlocks(part, blocks.stream().map(layout::slotOf).toList(), host, inwards);
+        stage.copyBlocks(part, blocks, 0, host, inwards);
     }
 }

@@ -41,15 +41,18 @@ final class EncoderLowering implements EncoderDevice.Layer, AutoCloseable {
 
     @Override
     public EncoderRows attend(EncoderRows queries, EncoderRows keys, EncoderRows values, int heads, float scale) {
-        var flash = new FlashAttention(tensors, device.launchFlops, Op.Scores.scaled(scale), _ -> {});
+        var flash = new FlashAttention(tensors, device.launchFlops, Op.Scores.scaled(scale), (_, _) -> {});
         var all = new Pass.Range(0, (int) stream.size(1));
         int size = queries.width() / heads;
         Tensor attended = flash.attend(
                 rotate(of(queries)),
+                all,
                 heads,
-                flash.byHead(tensors.cast(rotate(of(keys)), GgmlType.F16), all, 0, size, heads),
-                flash.byHead(tensors.cast(of(values), GgmlType.F16), all, 0, size, heads),
-                null);
+                new FlashAttention.Context(
+                        flash.byHead(tensors.cast(rotate(of(keys)), GgmlType.F16), all, 0, size, heads),
+                        flash.byHead(tensors.cast(of(values), GgmlType.F16), all, 0, size, heads),
+                        null,
+                        null));
         return new Node(regroup(attended, queries.width()));
     }
 

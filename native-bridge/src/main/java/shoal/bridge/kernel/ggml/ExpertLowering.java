@@ -155,16 +155,7 @@ final class ExpertLowering {
 
     private Tensor product(Op.Linear stacked, int experts, Tensor in, Choices choices) {
         Tensor matrices = graph.matrix(stacked.weights(), experts);
-        Tensor out = tensors.make(
-                Fn.MUL_MAT_ID,
-                GgmlType.F32,
-                Tensors.shape(matrices.size(1), choices.experts().size(0), graph.rows()),
-                matrices,
-                in,
-                choices.experts());
-        if (graph.buffers.sums().areWide(matrices, in)) {
-            tensors.precise(out, null);
-        }
+        Tensor out = tensors.product(matrices, in, choices.experts(), graph.buffers.sums());
         return stacked.bias() instanceof float[] bias
                 ? tensors.apply(Fn.ADD_ID, out, graph.weights.numbers(bias, out.size(0)), choices.experts())
                 : out;

@@ -32,6 +32,9 @@ enum Fn {
     BACKEND_DEV_INIT("p:pp"),
     BACKEND_DEV_SUPPORTS_OP("b:pp"),
     BACKEND_DEV_BUFFER_FROM_HOST_PTR("p:ppll"),
+    BACKEND_DEV_HOST_BUFFER_TYPE("p:p"),
+    BACKEND_BUFT_ALLOC_BUFFER("p:pl"),
+    BACKEND_SYNCHRONIZE("v:p"),
     BACKEND_FREE("v:p"),
     BACKEND_GET_ALIGNMENT("l:p"),
     BACKEND_GET_MAX_SIZE("l:p"),
@@ -45,6 +48,8 @@ enum Fn {
     BACKEND_TENSOR_ALLOC("i:ppp"),
     BACKEND_TENSOR_SET("v:ppll"),
     BACKEND_TENSOR_GET("v:ppll"),
+    BACKEND_TENSOR_SET_ASYNC("v:pppll"),
+    BACKEND_TENSOR_GET_ASYNC("v:pppll"),
     BACKEND_TENSOR_COPY("v:pp"),
     BACKEND_VIEW_INIT("i:p"),
     BACKEND_SCHED_NEW("p:ppilbb"),
@@ -54,14 +59,19 @@ enum Fn {
     BACKEND_SCHED_SET_TENSOR_BACKEND("v:ppp"),
     BACKEND_SCHED_ALLOC_GRAPH("b:pp"),
     BACKEND_SCHED_GET_N_SPLITS("i:p"),
-    BACKEND_SCHED_GRAPH_COMPUTE("i:pp"),
+    BACKEND_SCHED_GET_TENSOR_BACKEND("p:pp"),
+    BACKEND_SCHED_GET_BUFFER_SIZE("l:pp"),
+    BACKEND_SCHED_GRAPH_COMPUTE_ASYNC("i:pp"),
+    BACKEND_SCHED_SYNCHRONIZE("v:p"),
 
     NEW_TENSOR_4D("p:pillll"),
     RESHAPE_4D("p:ppllll"),
     REPEAT_4D("p:ppllll"),
-    VIEW_3D("p:ppllllll"),
+    VIEW_4D("p:ppllllllll"),
+    TRANSPOSE("p:pp"),
     PERMUTE("p:ppiiii"),
     CONT("p:pp"),
+    CPY("p:ppp"),
     CAST("p:ppi"),
     CONCAT("p:pppi"),
     FILL("p:ppf"),
@@ -69,6 +79,7 @@ enum Fn {
     SET_ROWS("p:pppp"),
     ADD("p:ppp"),
     ADD_ID("p:pppp"),
+    SUB("p:ppp"),
     MUL("p:ppp"),
     DIV("p:ppp"),
     SCALE_BIAS("p:ppff"),
@@ -94,11 +105,19 @@ enum Fn {
     RMS_NORM("p:ppf"),
     MUL_MAT("p:ppp"),
     MUL_MAT_ID("p:pppp"),
+    MUL_MAT_EXT("p:ppppp"),
+    MUL_MAT_ID_EXT("p:pppppp"),
+    TOP_K("p:ppi"),
     ARGSORT_TOP_K("p:ppi"),
     ROPE_EXT("p:ppppiiiffffff"),
     ROPE_MULTI("p:ppppipiiffffff"),
     FLASH_ATTN_EXT("p:pppppfff"),
+    FLASH_ATTN_EXT_ROWS("p:ppppppfff"),
+    /** Each of these two replaces the one after it in newer versions. */
+    FLASH_ATTN_EXT_SET_SINKS("v:pp"),
     FLASH_ATTN_EXT_ADD_SINKS("v:pp"),
+    FLASH_ATTN_EXT_SET_BIAS("v:ppp"),
+    FLASH_ATTN_EXT_ADD_INDEXED_BIAS("v:ppp"),
     SSM_CONV("p:ppp"),
     /** Older versions lack the last parameter, and C lets them ignore it. */
     SSM_SCAN("p:ppppppppl"),
@@ -123,8 +142,19 @@ enum Fn {
 
     boolean isOptional() {
         return switch (this) {
-            case GATED_DELTA_NET, DSV4_HC_COMB, DSV4_HC_PRE, PREC_SET_ACC, MUL_MAT_SET_PREC, FLASH_ATTN_EXT_SET_PREC ->
-                true;
+            case MUL_MAT_EXT,
+                    MUL_MAT_ID_EXT,
+                    FLASH_ATTN_EXT_ROWS,
+                    FLASH_ATTN_EXT_SET_SINKS,
+                    FLASH_ATTN_EXT_ADD_SINKS,
+                    FLASH_ATTN_EXT_SET_BIAS,
+                    FLASH_ATTN_EXT_ADD_INDEXED_BIAS,
+                    GATED_DELTA_NET,
+                    DSV4_HC_COMB,
+                    DSV4_HC_PRE,
+                    PREC_SET_ACC,
+                    MUL_MAT_SET_PREC,
+                    FLASH_ATTN_EXT_SET_PREC -> true;
             default -> false;
         };
     }

@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -20,20 +21,25 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.library.ProcessEnd;
+import shoal.codec.gguf.GgmlType;
 
 /** A loaded ggml. It stays loaded, because drivers start threads that outlive their back end. This class is thread-safe. */
 public final class Ggml {
     public static final String OLDEST = "0.9.4";
-    public static final String NEWEST_TESTED = "0.29.0";
+    public static final String NEWEST_TESTED = "1.3.0";
 
     /** The oldest version in which it was tried. */
     static final String WITH_VULKAN_IMPORT = "0.12.0";
+
+    /** The oldest version whose recurrences were seen to leave a state for each token. */
+    static final String WITH_STATE_SNAPSHOTS = "0.29.0";
 
     private static final String METAL = "metal";
     private static final Pattern VERSION = Pattern.compile("(\\d{1,4})\\.(\\d{1,4})\\.(\\d{1,4})");
     private static final Map<Path, Ggml> LOADED = new ConcurrentHashMap<>();
 
     private final GgmlFiles files;
+    private final SymbolLookup base;
     private final Map<Fn, NativeFunction> functions = new EnumMap<>(Fn.class);
     private final Map<String, List<GgmlDevice>> devices = new HashMap<>();
     private final String version;
@@ -48,7 +54,7 @@ public final class Ggml {
 
     private Ggml(GgmlFiles files) {
         this.files = files;
-        SymbolLookup base = open(files.base())
+        base = open(files.base())
                 .orElseThrow(() -> new IllegalArgumentException(
                         files.base() + " does not load: it is damaged, or for another system"));
         for (Fn function : Fn.values()) {
@@ -162,6 +168,21 @@ public final class Ggml {
 
     boolean has(Fn function) {
         return functions.containsKey(function);
+    }
+
+    /** The function that turns a row of a type into F32, by its address, the target's, and the count of values. */
+    Optional<NativeFunction> dequantizer(GgmlType type) {
+        String name = switch (type) {
+            case F16 -> "ggml_fp16_to_fp32_row";
+            case BF16 -> "ggml_bf16_to_fp32_row";
+            default -> "dequantize_row_" + type.name().toLowerCase(Locale.ROOT).replace("_k", "_K");
+        };
+        return base.find(name).map(symbol -> new NativeFunction(symbol.address(), "v:ppl"));
+    }
+
+    /** A function that has got a new name. */
+    Fn either(Fn newer, Fn older) {
+        return has(newer) ? newer : older;
     }
 
     /** Tensors and native segments stand for their addresses. */

@@ -3,10 +3,14 @@ package shoal.bridge.kernel.ggml;
 import java.lang.foreign.MemorySegment;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.DeviceMemory;
 import shoal.bridge.kernel.EncoderDevice;
+import shoal.bridge.kernel.ExpendableThread;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageLostException;
@@ -16,7 +20,10 @@ import shoal.bridge.kernel.device.DeviceException;
 import shoal.bridge.kernel.scalar.ScalarOperations;
 import shoal.codec.gguf.GgmlType;
 
-/** The kernels of one of ggml's devices. Once it has failed, ggml's CPU back end stands in for it. */
+/**
+ * The kernels of one of ggml's devices. Once it has failed, ggml's CPU back end stands in for it. Their monitor is the only
+ * lock of all their stages and sequences, so that a thread which ggml never gives back can let go of everything.
+ */
 public final class GgmlKernels implements Kernels {
     /** The name of the thread that calls ggml. */
     public static final String THREAD = "shoal-ggml";
@@ -77,29 +84,60 @@ public final class GgmlKernels implements Kernels {
     }
 
     /** Runs work with the main back end and the CPU's. If the device fails in it, the work runs again with a new CPU back end as both. */
-    synchronized <T> T call(BiFunction<Backend, Backend, T> work) {
+    <T> T call(BiFunction<Backend, Backend, T> work) {
+        return call(work, null);
+    }
+
+    /** @param giveUp lets an {@link ExpendableThread} call ggml itself. If the device fails, it runs in place of all that the stack would do */
+    synchronized <T> T call(BiFunction<Backend, Backend, T> work, @Nullable Runnable giveUp) {
         if (lost != null) {
             throw lost;
         }
         try {
-            return thread.call(() -> work.apply(main, host));
+            Supplier<T> task = () -> work.apply(main, host);
+            return giveUp != null && ExpendableThread.heir() instanceof Consumer<RuntimeException> heir
+                    ? GgmlThread.callHere(task, why -> abandon(why, giveUp, heir))
+                    : thread.call(task);
         } catch (DeviceException failure) {
             if (!failure.lost()) {
                 throw failure;
             }
-            noteFailure(failure);
-            String what = name + " failed: " + failure.getMessage() + ". ";
-            if (main == host) {
-                lost = new StageLostException(what + "Update ggml, or use --device cpu.", failure);
-            } else {
-                LOG.log(
-                        System.Logger.Level.WARNING,
-                        what
-                                + "The CPU computes until Shoal is restarted. If it happens again, update the driver and ggml.");
-                host = openHost();
-                main = host;
+            replaceDevice(failure);
+            return call(work, giveUp);
+        }
+    }
+
+    private void replaceDevice(DeviceException failure) {
+        noteFailure(failure);
+        String what = name + " failed: " + failure.getMessage() + ". ";
+        if (main == host) {
+            lost = new StageLostException(what + "Update ggml, or use --device cpu.", failure);
+        } else {
+            LOG.log(
+                    System.Logger.Level.WARNING,
+                    what
+                            + "The CPU computes until Shoal is restarted. If it happens again, update the driver and ggml.");
+            host = openHost();
+            main = host;
+        }
+    }
+
+    private synchronized void abandon(String why, Runnable giveUp, Consumer<RuntimeException> heir) {
+        RuntimeException outcome;
+        try {
+            replaceDevice(new DeviceException(why, true));
+            giveUp.run();
+            outcome = lost == null ? new CacheLostException(true) : lost;
+        } catch (RuntimeException failure) {
+            outcome = failure;
+        }
+        heir.accept(outcome);
+        while (true) {
+            try {
+                wait(); // It releases the monitor, however often the stack has taken it.
+            } catch (InterruptedException _) {
+                // To return would end the process.
             }
-            return call(work);
         }
     }
 

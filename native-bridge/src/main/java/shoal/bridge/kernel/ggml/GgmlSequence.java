@@ -1,6 +1,7 @@
 package shoal.bridge.kernel.ggml;
 
 import java.lang.foreign.MemorySegment;
+import java.util.List;
 import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.PagedSequence;
@@ -13,7 +14,7 @@ final class GgmlSequence extends PagedSequence<Integer> {
     private int losses;
 
     GgmlSequence(GgmlStage stage, int capacity) {
-        super(stage.program.cache(), capacity, stage::blocks, stage);
+        super(stage.program.cache(), capacity, stage::blocks, stage.kernels);
         this.stage = stage;
         losses = stage.losses();
     }
@@ -30,6 +31,16 @@ final class GgmlSequence extends PagedSequence<Integer> {
         if (!keeps(length())) {
             throw new CacheLostException(false);
         }
+    }
+
+    @Override
+    protected void copyState(int part, Integer block, int at, MemorySegment host, boolean inwards) {
+        stage.copyBlocks(part, List.of(block), at, host, inwards);
+    }
+
+    @Override
+    protected Object exportLock() {
+        return this;
     }
 
     @Override

@@ -2,24 +2,24 @@ package shoal.bridge.kernel.ggml;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CompiledStage;
-import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.NoNumberException;
+import shoal.bridge.kernel.PausedBatch;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageNeeds;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.kernel.device.DeviceException;
 
 /**
@@ -32,17 +32,24 @@ public final class GgmlStage implements CompiledStage {
     /** The swaps of one graph. It holds their pages of one layer in F32. */
     private static final int MOST_SWAPS = 64;
 
+    /** An export holds up the batches for no longer than so many bytes take. */
+    private static final int COPY_BYTES = 1 << 20;
+
     final StageProgram program;
+    final GgmlKernels kernels;
+    final PassShapes shapes;
+    final StateWindows windows;
     private final StageNeeds needs;
-    private final GgmlKernels kernels;
     private final Passes passes;
     private final boolean wholeTexts;
     private final Map<CachePart.Pool, Blocks> blocks = new EnumMap<>(CachePart.Pool.class);
     private final Optional<HostRows> ahead;
 
     private final long mostPositions;
+    private final int mostPicks;
     private volatile @Nullable StageBuffers buffers;
-    private int losses;
+    private @Nullable RunningBatch latest;
+    private volatile int losses;
     private int lossesTold;
     private boolean closed;
 
@@ -59,9 +66,19 @@ public final class GgmlStage implements CompiledStage {
         this.kernels = kernels;
         this.program = program;
         passes = new Passes(program, kernels.launchFlops());
+        shapes = new PassShapes(program);
+        for (CachePart.Pool pool : CachePart.Pool.values()) {
+            blocks.put(pool, new Blocks(this, pool));
+        }
+        windows = new StateWindows(blocks(CachePart.Pool.STATES));
+        // On the CPU back end, the rows are in the host's memory anyway.
+        mostPicks = program.givesLogits() && kernels.call((device, host) -> device != host) ? TopLogits.MOST : 0;
         wholeTexts = program.needsWholeTexts();
         try {
-            ahead = use(place -> Optional.ofNullable(place.load().ahead()));
+            ahead = use(place -> {
+                place.load();
+                return place.ahead();
+            });
             mostPositions = use(StageBuffers::mostPositions);
         } catch (RuntimeException failure) {
             close();
@@ -69,51 +86,103 @@ public final class GgmlStage implements CompiledStage {
         }
     }
 
-    /** Runs work on ggml's thread, and again on the CPU if the device cannot finish it. */
-    private synchronized <T> T use(Function<StageBuffers, T> work) {
-        if (closed) {
-            throw new IllegalStateException("the stage is closed");
-        }
-        return kernels.call((main, host) -> {
-            if (buffers == null || buffers.host != host) {
-                // A failed driver may hold locks, so nothing of it is freed.
-                losses += buffers == null ? 0 : 1;
-                buffers = new StageBuffers(program, needs, main, host, kernels.leavesExperts());
-            }
-            StageBuffers place = buffers;
-            for (boolean again = false; ; again = true) {
-                try {
-                    place.grow(pool -> blocks(pool).slots());
-                    return work.apply(place);
-                } catch (DeviceException failure) {
-                    if (failure.lost() || place.main() == host) {
-                        throw failure;
+    private <T> T use(Function<StageBuffers, T> work) {
+        return use(work, null);
+    }
+
+    /**
+     * Runs work where ggml may be called, and again on the CPU if the device cannot finish it.
+     *
+     * @param giveUp as in {@link GgmlKernels#call}
+     */
+    private <T> T use(Function<StageBuffers, T> work, @Nullable Runnable giveUp) {
+        return kernels.call(
+                (main, host) -> {
+                    if (closed) {
+                        throw new IllegalStateException("the stage is closed");
                     }
-                    if (again || !place.evictIdle()) {
-                        retreat(place, failure, "Close other programs that use it, and load the model again.");
+                    if (buffers == null || buffers.host != host) {
+                        // A failed driver may hold locks, so nothing of it is freed.
+                        losses += buffers == null ? 0 : 1;
+                        buffers = new StageBuffers(program, needs, main, host, kernels.leavesExperts());
                     }
-                }
-            }
-        });
+                    StageBuffers place = buffers;
+                    for (boolean again = false; ; again = true) {
+                        try {
+                            grow(place);
+                            return work.apply(place);
+                        } catch (DeviceException failure) {
+                            if (failure.lost() || place.main() == host) {
+                                throw failure;
+                            }
+                            if (again || !place.evictIdle()) {
+                                retreat(place, failure, "Close other programs that use it, and load the model again.");
+                            }
+                        }
+                    }
+                },
+                giveUp);
+    }
+
+    /** A step of a batch. An expendable thread takes it itself, which saves two changes of thread. */
+    private void step(RunningBatch running, Consumer<StageBuffers> work) {
+        use(
+                place -> {
+                    if (losses == running.losses) {
+                        work.accept(place);
+                    }
+                    return true;
+                },
+                () -> {
+                    endWrites(running.batch);
+                    buffers = null;
+                    lossesTold = ++losses;
+                });
+    }
+
+    void grow(StageBuffers place) {
+        place.grow(pool -> blocks(pool).slots());
     }
 
     Blocks blocks(CachePart.Pool pool) {
-        return blocks.computeIfAbsent(pool, _ -> new Blocks(this, pool));
+        return Objects.requireNonNull(blocks.get(pool));
     }
 
     /** How often the whole cache was lost. */
-    synchronized int losses() {
+    int losses() {
         return losses;
     }
 
     @Override
-    public synchronized SequenceMemory openSequence(int capacity) {
+    public SequenceMemory openSequence(int capacity) {
         return new GgmlSequence(this, capacity);
     }
 
     @Override
-    public synchronized int pagesInUse() {
-        return blocks(CachePart.Pool.PAGES).used();
+    public int pagesInUse() {
+        synchronized (kernels) {
+            return blocks(CachePart.Pool.PAGES).used();
+        }
+    }
+
+    @Override
+    public int mostPicks() {
+        return mostPicks;
+    }
+
+    @Override
+    public boolean queues() {
+        return buffers instanceof StageBuffers place && place.isAlone();
+    }
+
+    @Override
+    public boolean callsDriver() {
+        return true;
+    }
+
+    @Override
+    public boolean exportsBesideBatches() {
+        return true;
     }
 
     @Override
@@ -136,45 +205,133 @@ public final class GgmlStage implements CompiledStage {
     }
 
     @Override
-    public synchronized void run(StageBatch batch) {
-        batch.check(
-                program,
-                0,
-                sequence -> sequence instanceof GgmlSequence ours && ours.stage == this && !ours.isClosed());
-        if (batch.input() instanceof MemorySegment input
-                && !isFinite(
-                        input.asSlice(
-                                0,
-                                (long) Float.BYTES
-                                        * batch.tokenCount()
-                                        * program.input().width()),
-                        Float.BYTES)) {
-            throw new NoNumberException("an input is not a number");
+    public void run(StageBatch batch) {
+        synchronized (kernels) {
+            if (buffers instanceof StageBuffers place) {
+                place.logits.expire();
+            }
+            RunningBatch running = begin(batch);
+            launch(running);
+            if (!finish(running)) {
+                requireIntact(batch); // It throws, unless all sequences begin with this batch.
+                run(batch);
+            }
         }
-        requireIntact(batch);
-        int before = losses;
-        try {
-            compute(batch);
-        } finally {
-            batch.slices().forEach(slice -> ((GgmlSequence) slice.sequence()).endWrite());
+    }
+
+    @Override
+    public PausedBatch queue(StageBatch batch) {
+        synchronized (kernels) {
+            var queued = new Queued(begin(batch), latest);
+            try {
+                step(queued.running, queued.running::prepare);
+            } catch (RuntimeException failure) {
+                queued.abandon();
+                throw failure;
+            }
+            return queued;
         }
-        if (losses != before) {
-            requireIntact(batch); // It throws, unless all sequences begin with this batch.
-            run(batch);
+    }
+
+    private final class Queued implements PausedBatch {
+        private final RunningBatch running;
+
+        /** The last batch that was launched, while this one is not. */
+        private @Nullable RunningBatch before;
+
+        private boolean holdsPages = true;
+        private int layers;
+
+        Queued(RunningBatch running, @Nullable RunningBatch before) {
+            this.running = running;
+            this.before = before;
         }
+
+        @Override
+        public int layers() {
+            return layers;
+        }
+
+        @Override
+        public boolean isOvertaken() {
+            synchronized (kernels) {
+                return latest != (holdsPages ? before : running);
+            }
+        }
+
+        @Override
+        public void start() {
+            synchronized (kernels) {
+                if (isOvertaken()) {
+                    throw new IllegalStateException("another batch has run since this one was queued");
+                }
+                if (holdsPages) {
+                    holdsPages = false;
+                    before = null;
+                    launch(running);
+                }
+            }
+        }
+
+        @Override
+        public void goOn(int wanted) {
+            synchronized (kernels) {
+                start();
+                if (!finish(running)) {
+                    throw lostCache();
+                }
+                layers = wanted;
+            }
+        }
+
+        @Override
+        public void abandon() {
+            if (holdsPages) {
+                holdsPages = false;
+                endWrites(running.batch);
+            }
+        }
+    }
+
+    @Override
+    public void readLogits(int row, MemorySegment to) {
+        synchronized (kernels) {
+            RunningBatch running = Objects.requireNonNull(latest);
+            MemorySegment shared = unconfined(to);
+            step(running, place -> place.logits.read(row, shared));
+            if (losses != running.losses) {
+                throw lostCache();
+            }
+        }
+    }
+
+    private CacheLostException lostCache() {
+        var lost = new CacheLostException(lossesTold < losses);
+        lossesTold = losses;
+        return lost;
     }
 
     private void requireIntact(StageBatch batch) {
         for (StageBatch.Slice slice : batch.slices()) {
             if (!((GgmlSequence) slice.sequence()).keeps(slice.firstPosition())) {
-                var lost = new CacheLostException(lossesTold < losses);
-                lossesTold = losses;
-                throw lost;
+                throw lostCache();
             }
         }
     }
 
-    private void compute(StageBatch batch) {
+    /** Takes the batch's pages, and cuts it into passes. */
+    private RunningBatch begin(StageBatch batch) {
+        batch.check(
+                program,
+                mostPicks,
+                sequence -> sequence instanceof GgmlSequence ours && ours.stage == this && !ours.isClosed());
+        long inputBytes =
+                (long) Float.BYTES * batch.tokenCount() * program.input().width();
+        if (batch.input() instanceof MemorySegment input
+                && !PassResults.isFinite(input.asSlice(0, inputBytes), Float.BYTES)) {
+            throw new NoNumberException("an input is not a number");
+        }
+        requireIntact(batch);
         var shared = new StageBatch(
                 batch.slices(),
                 batch.tokenIds(),
@@ -185,31 +342,52 @@ public final class GgmlStage implements CompiledStage {
                 batch.pictures() == null ? null : unconfined(batch.pictures()),
                 batch.finalStates() == null ? null : unconfined(batch.finalStates()));
         int before = losses;
-        long rowBytes = (long) Float.BYTES * program.output().width();
-        long written = 0;
-        boolean working = !DryRun.isUnderWay();
-        List<Pass.Token> tokens = Pass.begin(shared, passes.isSparse());
-        gather(CachePart.Pool.PAGES, tokens);
-        gather(CachePart.Pool.WINDOW, tokens);
-        for (Pass pass : passes.of(
-                shared,
-                tokens,
-                token -> wholeTexts || (ahead.isPresent() && ahead.get().integer(shared, token.row(), 0) > 0),
-                buffers instanceof StageBuffers planned ? planned.passTokens() : Passes.USUAL_TOKENS)) {
-            MemorySegment output = shared.output().asSlice(written);
-            perform(place -> {
-                if (losses == before) {
-                    place.advance(working && pass.tokens().getFirst().row() == 0);
-                    place.graph(pass.shape()).run(pass, output);
-                }
-            });
-            written += rowBytes * pass.wanted().size();
+        StageBuffers planned = buffers;
+        boolean listsCells = planned != null && planned.listsCells();
+        try {
+            List<Pass.Token> tokens = Pass.begin(shared, passes.isSparse());
+            if (!listsCells) {
+                gather(CachePart.Pool.PAGES, tokens);
+                gather(CachePart.Pool.WINDOW, tokens);
+            }
+            return new RunningBatch(
+                    this,
+                    shared,
+                    before,
+                    passes.of(
+                            shared,
+                            tokens,
+                            token -> wholeTexts
+                                    || (ahead.isPresent() && ahead.get().integer(shared, token.row(), 0) > 0),
+                            planned == null ? Passes.USUAL_TOKENS : planned.passTokens(),
+                            listsCells));
+        } catch (RuntimeException failure) {
+            endWrites(batch);
+            throw failure;
         }
-        // One infinite value in a row makes all logits NaN, but in a later stage it would be too late for wider sums.
-        if (losses == before
-                && !isFinite(batch.output().asSlice(0, written), program.givesLogits() ? rowBytes : Float.BYTES)) {
+    }
+
+    /** Returns while the device computes the last pass. Whatever takes the batch's pages later waits behind it in the device's queue. */
+    private void launch(RunningBatch running) {
+        latest = running;
+        try {
+            step(running, running::launch);
+        } finally {
+            endWrites(running.batch);
+        }
+    }
+
+    private static void endWrites(StageBatch batch) {
+        batch.slices().forEach(slice -> ((GgmlSequence) slice.sequence()).endWrite());
+    }
+
+    /** Waits for a batch's results. Returns false if the cache was lost meanwhile. */
+    private boolean finish(RunningBatch running) {
+        step(running, running::collect);
+        if (losses == running.losses && !running.isFinite()) {
             giveUpCache();
         }
+        return losses == running.losses;
     }
 
     /** Brings the pages of these tokens together, if that is due. */
@@ -248,15 +426,6 @@ public final class GgmlStage implements CompiledStage {
         from.banish();
     }
 
-    private static boolean isFinite(MemorySegment values, long stride) {
-        for (long at = 0; at < values.byteSize(); at += stride) {
-            if (!Float.isFinite(values.get(ValueLayout.JAVA_FLOAT_UNALIGNED, at))) {
-                return false;
-            }
-        }
-        return true;
-    }
-
     /** Lets ggml's thread use memory of the caller, who waits for it. */
     static MemorySegment unconfined(MemorySegment memory) {
         return memory.isNative() ? MemorySegment.ofAddress(memory.address()).reinterpret(memory.byteSize()) : memory;
@@ -270,39 +439,58 @@ public final class GgmlStage implements CompiledStage {
     }
 
     void copyBlock(CachePart.Pool pool, int from, int to) {
-        perform(place -> IntStream.range(0, program.cache().parts().size())
-                .filter(part -> program.cache().part(part).pool() == pool)
-                .mapToObj(place::cache)
-                .forEach(part -> part.copyTo(from, part, to, 1)));
+        PageLayout layout = blocks(pool).layout;
+        perform(place -> place.copyBlock(pool, layout.slotOf(from), layout.slotOf(to)));
     }
 
-    void copyBlocks(int part, List<Integer> numbers, MemorySegment host, boolean inwards) {
-        long bytes = program.cache().part(part).blockBytes(program.cache().type());
-        MemorySegment all = unconfined(host);
-        perform(place -> {
-            try (Arena arena = Arena.ofConfined()) {
-                MemorySegment block = arena.allocate(bytes);
-                for (int i = 0; i < numbers.size(); i++) {
-                    var layout = new BlockLayout(all.asSlice(i * bytes, bytes), block, inwards);
-                    if (inwards) {
-                        layout.convert(program, part);
-                    }
-                    place.cache(part).copy(numbers.get(i), block, inwards);
-                    if (!inwards) {
-                        layout.convert(program, part);
-                    }
+    /** Converts on the caller's thread, and takes the device for a few blocks at a time. @param length as in {@link BlockLayout#convert} */
+    void copyBlocks(int part, List<Integer> numbers, int length, MemorySegment host, boolean inwards) {
+        CachePart kind = program.cache().part(part);
+        int bytes = Math.toIntExact(kind.blockBytes(program.cache().type()));
+        int together = Math.clamp(COPY_BYTES / bytes, 1, Math.max(1, numbers.size()));
+        var layout = new BlockLayout(new byte[bytes], new byte[bytes], inwards);
+        MemorySegment before = MemorySegment.ofArray(inwards ? layout.common() : layout.ggml());
+        MemorySegment after = MemorySegment.ofArray(inwards ? layout.ggml() : layout.common());
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment raw = unconfined(arena.allocate((long) together * bytes));
+            for (int first = 0; first < numbers.size(); first += together) {
+                List<Integer> some = numbers.subList(first, Math.min(numbers.size(), first + together));
+                MemorySegment common = host.asSlice((long) first * bytes);
+                if (!inwards) {
+                    copyRaw(part, some, raw, false);
                 }
+                for (long at = 0; at < (long) some.size() * bytes; at += bytes) {
+                    MemorySegment.copy(inwards ? common : raw, at, before, 0, bytes);
+                    layout.convert(program, part, length);
+                    MemorySegment.copy(after, 0, inwards ? raw : common, at, bytes);
+                }
+                if (inwards) {
+                    copyRaw(part, some, raw, true);
+                }
+            }
+        }
+    }
+
+    private void copyRaw(int part, List<Integer> numbers, MemorySegment raw, boolean inwards) {
+        CachePart kind = program.cache().part(part);
+        long bytes = kind.blockBytes(program.cache().type());
+        PageLayout layout = blocks(kind.pool()).layout;
+        perform(place -> {
+            for (int i = 0; i < numbers.size(); i++) {
+                place.cache(part).copy(layout.slotOf(numbers.get(i)), raw.asSlice(i * bytes, bytes), inwards);
             }
         });
     }
 
     @Override
-    public synchronized void close() {
-        StageBuffers place = buffers;
-        buffers = null;
-        closed = true;
-        if (place != null) {
-            kernels.release(place.host, place::close);
+    public void close() {
+        synchronized (kernels) {
+            StageBuffers place = buffers;
+            buffers = null;
+            closed = true;
+            if (place != null) {
+                kernels.release(place.host, place::close);
+            }
         }
     }
 }

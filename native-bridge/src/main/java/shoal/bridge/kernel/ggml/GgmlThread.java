@@ -5,18 +5,18 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
+import shoal.bridge.kernel.ExpendableThread;
 import shoal.bridge.kernel.device.DeviceException;
 
 /**
- * The thread on which ggml is called. ggml aborts the process as soon as its failure callback returns. So that callback parks the thread
- * for ever, the caller gets an exception, and a new thread takes over.
+ * The thread on which ggml is called for callers who cannot spare their own. ggml aborts the process as soon as its failure callback
+ * returns. So that callback stops the thread for ever, the caller gets an exception, and a new thread takes over.
  */
 final class GgmlThread implements AutoCloseable {
-    /** ggml visits a graph by recursion, and drivers compile shaders on the calling thread. */
-    private static final long STACK_BYTES = 32 << 20;
-
-    private static final ThreadLocal<CompletableFuture<?>> RUNNING = new ThreadLocal<>();
+    /** Takes why ggml gave up, and never returns. */
+    private static final ThreadLocal<Consumer<String>> ABANDON = new ThreadLocal<>();
 
     private ExecutorService thread = start();
 
@@ -24,7 +24,7 @@ final class GgmlThread implements AutoCloseable {
         return Executors.newSingleThreadExecutor(Thread.ofPlatform()
                 .name(GgmlKernels.THREAD)
                 .daemon()
-                .stackSize(STACK_BYTES)
+                .stackSize(ExpendableThread.STACK_BYTES)
                 .factory());
     }
 
@@ -34,7 +34,12 @@ final class GgmlThread implements AutoCloseable {
         try {
             return result.completeAsync(
                             () -> {
-                                RUNNING.set(result);
+                                ABANDON.set(why -> {
+                                    result.completeExceptionally(new DeviceException(why, true));
+                                    while (true) {
+                                        LockSupport.park();
+                                    }
+                                });
                                 return work.get();
                             },
                             thread)
@@ -55,14 +60,24 @@ final class GgmlThread implements AutoCloseable {
         });
     }
 
+    /** Lets the calling thread stand in for it. It has its name meanwhile, by which a crash is blamed on the device. */
+    static <T> T callHere(Supplier<T> work, Consumer<String> abandon) {
+        Thread current = Thread.currentThread();
+        String name = current.getName();
+        current.setName(GgmlKernels.THREAD);
+        ABANDON.set(abandon);
+        try {
+            return work.get();
+        } finally {
+            ABANDON.remove();
+            current.setName(name);
+        }
+    }
+
     /** Returns only on other threads. */
     static void abandonIfCurrent(String why) {
-        CompletableFuture<?> result = RUNNING.get();
-        if (result != null) {
-            result.completeExceptionally(new DeviceException(why, true));
-            while (true) {
-                LockSupport.park();
-            }
+        if (ABANDON.get() instanceof Consumer<String> abandon) {
+            abandon.accept(why);
         }
     }
 

@@ -13,7 +13,7 @@ import shoal.codec.gguf.GgmlType;
 /** A graph while it is lowered. A program changes its slots in place and a graph does not, so each slot stands for its latest tensor. */
 final class GraphBuilder {
     final StageBuffers buffers;
-    final Pass.Shape shape;
+    final PassShape shape;
     final Tensors tensors;
     final GraphInputs inputs;
 
@@ -33,7 +33,7 @@ final class GraphBuilder {
     private final Map<Slot, HostRows> known = new HashMap<>();
     private int rows;
 
-    GraphBuilder(StageBuffers buffers, Pass.Shape shape, Tensors tensors, GraphInputs inputs) {
+    GraphBuilder(StageBuffers buffers, PassShape shape, Tensors tensors, GraphInputs inputs) {
         this.buffers = buffers;
         this.shape = shape;
         this.tensors = tensors;
@@ -56,9 +56,13 @@ final class GraphBuilder {
         return tensors.reshape(latest(slot), size, slot.width() / size, rows);
     }
 
-    private Tensor latest(Slot slot) {
+    /** In whatever shape it was made. */
+    Tensor latest(Slot slot) {
         return values.computeIfAbsent(slot, _ -> {
             HostRows source = host(slot);
+            if (source == HostRows.ZEROS) {
+                return tensors.repeat(zeros(1), slot.width(), rows);
+            }
             return inputs.rows(
                     source,
                     GgmlType.F32,
@@ -66,6 +70,23 @@ final class GraphBuilder {
                     rows,
                     (pass, token, to) -> source.copy(pass.batch(), token.row(), 0, to));
         });
+    }
+
+    Tensor zeros(int count) {
+        return weights.derived("zeros", count, () -> new float[count]);
+    }
+
+    /** Writes the rows of several groups of tokens, one after another. */
+    void join(Slot slot, List<Tensor> groups) {
+        write(
+                slot,
+                groups.size() == 1
+                        ? groups.getFirst()
+                        : tensors.concat(
+                                groups.stream()
+                                        .map(each -> tensors.reshape(each, slot.width(), each.count() / slot.width()))
+                                        .toList(),
+                                1));
     }
 
     void write(Slot slot, Tensor value) {

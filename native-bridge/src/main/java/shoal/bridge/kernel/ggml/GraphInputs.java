@@ -15,13 +15,13 @@ final class GraphInputs {
     /** The most that a Vulkan device may ask for. */
     static final int ALIGNMENT = 256;
 
-    private record Input(Tensor tensor, long offset, BiConsumer<Pass, MemorySegment> writer) {}
+    /** @param isLate whether it may depend on the tokens' ids */
+    private record Input(Tensor tensor, long offset, boolean isLate, BiConsumer<Pass, MemorySegment> writer) {}
 
     private final Backend backend;
     private final Tensors tensors;
     private final Map<Object, Input> inputs = new LinkedHashMap<>();
     private long bytes;
-    private MemorySegment host = MemorySegment.NULL;
     private @Nullable Tensor whole;
 
     GraphInputs(Backend backend, Tensors tensors) {
@@ -31,8 +31,13 @@ final class GraphInputs {
 
     /** @param key is equal for inputs that layers share */
     Tensor add(Object key, GgmlType type, long[] shape, BiConsumer<Pass, MemorySegment> writer) {
+        return add(key, type, shape, false, writer);
+    }
+
+    private Tensor add(
+            Object key, GgmlType type, long[] shape, boolean isLate, BiConsumer<Pass, MemorySegment> writer) {
         return inputs.computeIfAbsent(key, _ -> {
-                    var input = new Input(tensors.create(type, shape), bytes, writer);
+                    var input = new Input(tensors.create(type, shape), bytes, isLate, writer);
                     bytes += Math.ceilDiv(input.tensor().bytes(), ALIGNMENT) * ALIGNMENT;
                     return input;
                 })
@@ -56,9 +61,10 @@ final class GraphInputs {
         void write(Pass pass, Pass.Token token, MemorySegment row);
     }
 
+    /** Only these inputs may read the ids of the tokens. */
     Tensor rows(Object key, GgmlType type, int width, int tokens, RowWriter writer) {
         long rowBytes = type.sizeBytes(width);
-        return add(key, type, Tensors.shape(width, tokens), (pass, to) -> {
+        return add(key, type, Tensors.shape(width, tokens), true, (pass, to) -> {
             for (int i = 0; i < tokens; i++) {
                 writer.write(pass, pass.tokens().get(i), to.asSlice(i * rowBytes, rowBytes));
             }
@@ -67,7 +73,6 @@ final class GraphInputs {
 
     void place(Workspace workspace) {
         long buffer = workspace.inputBuffer(bytes);
-        host = workspace.staging().asSlice(0, bytes);
         long base = backend.ggml.call(Fn.BACKEND_BUFFER_GET_BASE, buffer);
         whole = tensors.create(GgmlType.I8, bytes);
         backend.ggml.call(Fn.BACKEND_TENSOR_ALLOC, buffer, whole, base);
@@ -76,12 +81,29 @@ final class GraphInputs {
                         backend.ggml.call(Fn.BACKEND_TENSOR_ALLOC, buffer, input.tensor(), base + input.offset()));
     }
 
-    void upload(Pass pass) {
-        inputs.values()
-                .forEach(input -> input.writer()
+    /** Writes all that is known before the tokens' ids are, and returns where. */
+    MemorySegment prepare(Pass pass, PinnedMemory staging) {
+        MemorySegment host = staging.take(bytes);
+        write(pass, host, false);
+        return host;
+    }
+
+    /** Writes the rest, and queues the copy. */
+    void upload(Pass pass, MemorySegment prepared) {
+        write(pass, prepared, true);
+        if (bytes > 0) {
+            backend.queueCopy(Objects.requireNonNull(whole), 0, prepared, true);
+        }
+    }
+
+    private void write(Pass pass, MemorySegment host, boolean late) {
+        for (Input input : inputs.values()) {
+            if (input.isLate() == late) {
+                input.writer()
                         .accept(
                                 pass,
-                                host.asSlice(input.offset(), input.tensor().bytes())));
-        Transfers.copy(backend.ggml, Objects.requireNonNull(whole), 0, host, true);
+                                host.asSlice(input.offset(), input.tensor().bytes()));
+            }
+        }
     }
 }

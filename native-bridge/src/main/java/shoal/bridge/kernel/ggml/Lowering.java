@@ -1,5 +1,6 @@
 package shoal.bridge.kernel.ggml;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
@@ -14,6 +15,7 @@ import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
+import shoal.bridge.kernel.TopLogits;
 import shoal.codec.gguf.GgmlType;
 
 /** Turns the operations of a program into nodes. */
@@ -33,7 +35,7 @@ final class Lowering {
         attention = new AttentionLowering(graph);
         experts = new ExpertLowering(graph);
         states = new StateLowering(graph);
-        sparse = new SparseLowering(graph, states, attention);
+        sparse = new SparseLowering(graph, attention);
     }
 
     /** Names what an operation needs and does not get from this ggml, or returns the empty text. */
@@ -45,7 +47,10 @@ final class Lowering {
             case CacheOp.Recurrence op
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
-            case CacheOp.AttendRows op when RelativeAttention.of(op) != null -> RelativeAttention.NAME;
+            case CacheOp.AttendRows op
+            when RelativeAttention.of(op) != null
+                    && !ggml.has(ggml.either(Fn.FLASH_ATTN_EXT_SET_BIAS, Fn.FLASH_ATTN_EXT_ADD_INDEXED_BIAS)) ->
+                RelativeAttention.NAME + " before ggml 1.1.1";
             default ->
                 OpMatrices.of(any).stream().anyMatch(matrix -> matrix.type() == GgmlType.F8_E4M3)
                                 && ggml.compareTo(GgmlVersion.WITH_F8) < 0
@@ -55,13 +60,21 @@ final class Lowering {
     }
 
     /** The results of a graph, each null if it is not wanted. */
-    record Results(@Nullable Tensor output, @Nullable Tensor finalStates) {}
+    record Results(
+            @Nullable Tensor output,
+            @Nullable Picks picks,
+            @Nullable Tensor finalStates) {}
+
+    /** Each row's highest logits, in any order. @param probabilities of those tokens; null if few are picked */
+    record Picks(Tensor ids, Tensor logits, @Nullable Tensor probabilities) {}
 
     Results lower(StageProgram program) {
         graph.write(
                 program.input(), HostRows.of(StageBatch::input, program.input().width()));
         if (program.pictures() instanceof Slot pictures) {
-            graph.write(pictures, HostRows.of(StageBatch::pictures, pictures.width()));
+            graph.write(
+                    pictures,
+                    graph.shape.pictures() ? HostRows.of(StageBatch::pictures, pictures.width()) : HostRows.ZEROS);
         }
         List<Op> body = program.body();
         int tail = body.size();
@@ -69,16 +82,29 @@ final class Lowering {
             tail--;
         }
         lower(body.subList(0, tail), 0);
-        Tensor finalStates = graph.shape.finalStates() ? result(Objects.requireNonNull(program.finalStates())) : null;
+        Tensor finalStates =
+                graph.shape.finalStates() ? result(graph.read(Objects.requireNonNull(program.finalStates()))) : null;
         if (graph.shape.wanted() == 0) {
-            return new Results(null, finalStates);
+            return new Results(null, null, finalStates);
         }
         if (tail < body.size()) {
             graph.narrow(new ProgramCut(program).liveAt(tail));
         }
         lower(body.subList(tail, body.size()), tail);
         lower(program.head(), body.size());
-        return new Results(result(program.output()), finalStates);
+        Tensor output = graph.read(program.output());
+        return new Results(result(output), graph.shape.picks() == 0 ? null : pick(output), finalStates);
+    }
+
+    private Picks pick(Tensor logits) {
+        int count = graph.shape.picks();
+        Tensor ids = result(tensors.make(Fn.TOP_K, GgmlType.I32, Tensors.shape(count, graph.rows()), logits, count));
+        UnaryOperator<Tensor> picked =
+                all -> result(tensors.rows(tensors.reshape(all, 1, logits.size(0), graph.rows()), ids));
+        return new Picks(
+                ids,
+                picked.apply(logits),
+                count < TopLogits.MOST ? null : picked.apply(tensors.apply(Fn.SOFT_MAX, logits)));
     }
 
     private void lower(List<Op> operations, int first) {
@@ -105,8 +131,8 @@ final class Lowering {
         };
     }
 
-    private Tensor result(Slot slot) {
-        Tensor result = graph.read(slot).unshaped();
+    private Tensor result(Tensor values) {
+        Tensor result = values.unshaped();
         tensors.ggml.call(Fn.SET_OUTPUT, result);
         graph.roots.add(result);
         return result;
@@ -114,9 +140,9 @@ final class Lowering {
 
     private void lower(Op any) {
         switch (any) {
-            case Op.Embed op -> graph.write(op.out(), HostRows.tokenIds().lookUp(op.table()));
+            case Op.Embed op -> graph.write(op.out(), HostRows.tokenIds().lookUp(op.table(), tensors.ggml));
             case ProductOp.Lookup op ->
-                graph.write(op.out(), graph.host(op.ids()).lookUp(op.table()));
+                graph.write(op.out(), graph.host(op.ids()).lookUp(op.table(), tensors.ggml));
             case RowOp.TokenIds op -> graph.write(op.out(), HostRows.tokenIds());
             case Op.SelectRows op -> {
                 graph.narrow(List.of(op.in()));
@@ -199,6 +225,14 @@ final class Lowering {
 
     private Tensor norm(Fn kind, Slot slot, float[] weight, float epsilon) {
         Tensor runs = weight.length == slot.width() ? graph.read(slot) : graph.read(slot, weight.length);
-        return graph.combine(Fn.MUL, tensors.apply(kind, runs, epsilon), weight);
+        Tensor normed = tensors.apply(kind, runs, epsilon);
+        // A recurrence's keys have no weights of their own, and its fused kernel takes only a factor.
+        return isUniform(weight)
+                ? tensors.apply(Fn.SCALE_BIAS, normed, weight[0], 0f)
+                : graph.combine(Fn.MUL, normed, weight);
+    }
+
+    private static boolean isUniform(float[] values) {
+        return Arrays.equals(values, 0, values.length - 1, values, 1, values.length);
     }
 }

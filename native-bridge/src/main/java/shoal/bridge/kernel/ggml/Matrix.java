@@ -10,8 +10,11 @@ record Matrix(GgmlType type, int rows, int columns, MemorySegment bytes) impleme
     /** Tables of embeddings stay on the host, since a batch reads only a few rows. */
     float[] row(int index) {
         float[] values = new float[columns];
-        ScalarOperations.dequantizer(type)
-                .dequantise(bytes, Math.clamp(index, 0, rows - 1) * type.sizeBytes(columns), columns, values, 0);
+        ScalarOperations.dequantizer(type).dequantise(bytes, offset(index), columns, values, 0);
         return values;
+    }
+
+    long offset(int row) {
+        return Math.clamp(row, 0, rows - 1) * type.sizeBytes(columns);
     }
 }

@@ -50,9 +50,12 @@ final class OneOffGraph implements AutoCloseable {
     void compute(Workspaces workspaces, Runnable reading) {
         long graph = main.ggml.call(Fn.NEW_GRAPH_CUSTOM, tensors.address, capacity, false);
         roots.forEach(root -> main.ggml.call(Fn.BUILD_FORWARD_EXPAND, graph, root));
-        Workspace workspace = workspaces.take(main, host, capacity, false, taken -> taken.place(graph, pinned));
+        Workspace workspace =
+                workspaces.take(main, host, capacity, Workspace.Kind.STEP, taken -> taken.place(graph, pinned, null));
+        main.finish();
         inputs.forEach((input, values) -> Transfers.copy(main.ggml, input, 0, values, true));
-        workspace.compute(graph);
+        workspace.launch(graph);
+        main.finish();
         reading.run();
         workspaces.giveBack(workspace);
     }

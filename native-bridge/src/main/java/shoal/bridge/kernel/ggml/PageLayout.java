@@ -7,8 +7,8 @@ import java.util.List;
 import shoal.bridge.kernel.CacheShape;
 
 /**
- * Says in which slot of a pool's tensors each page lies. Attention passes over all slots between a batch's lowest and highest page, and
- * a shared system prompt holds the lowest. So the pages at work change places with those of idle conversations in between.
+ * Says in which slot of a pool's tensors each page or state lies. Where ggml takes no lists of cells, attention passes over all slots
+ * between a batch's lowest and highest page, and a shared system prompt holds the lowest. So the pages at work change places with those of idle conversations in between.
  */
 final class PageLayout {
     /** A page is idle after so many batches without it. Answers that take turns, as in a pipeline, thus never displace each other. */
@@ -31,6 +31,10 @@ final class PageLayout {
 
     int slotOf(int page) {
         return page < slotOfPage.length ? slotOfPage[page] : page;
+    }
+
+    int pageIn(int slot) {
+        return slot < pageInSlot.length ? pageInSlot[slot] : slot;
     }
 
     /** No page lies in a later slot, unless it has never been in a batch. */
@@ -78,7 +82,8 @@ final class PageLayout {
         pageInSlot[slot] = page;
     }
 
-    private void cover(int pages) {
+    /** Makes so many first pages known, which may then change places. */
+    void cover(int pages) {
         int known = slotOfPage.length;
         if (pages > known) {
             slotOfPage = Arrays.copyOf(slotOfPage, pages);

@@ -45,6 +45,7 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
 
     /** Attention reads masked positions too, and no mask hides a NaN. */
     void clear() {
+        backend.finish();
         backend.ggml.call(Fn.BACKEND_BUFFER_CLEAR, buffer, 0);
     }
 
@@ -58,6 +59,8 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
     }
 
     void copyTo(int first, PartTensors other, int otherFirst, int count) {
+        backend.finish();
+        other.backend.finish();
         for (int i = 0; i < planes.size(); i++) {
             Tensor from = planes.get(i);
             Tensor to = other.planes.get(i);
@@ -83,8 +86,11 @@ record PartTensors(Backend backend, Tensors tensors, long buffer, List<Tensor> p
         }
     }
 
-    /** Copies a block's planes to the host, one after another, or from there if inwards. */
+    /** Copies a block's planes to the host, one after another, or from there if inwards. It reads beside a pass, which must not write that block. */
     void copy(int block, MemorySegment host, boolean inwards) {
+        if (inwards) {
+            backend.finish();
+        }
         for (int i = 0; i < planes.size(); i++) {
             Transfers.copy(
                     backend.ggml,

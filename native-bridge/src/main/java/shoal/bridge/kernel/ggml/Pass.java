@@ -13,13 +13,17 @@ import shoal.bridge.kernel.PagedSequence;
 import shoal.bridge.kernel.StageBatch;
 
 /**
- * Consecutive tokens of a batch that one graph computes.
+ * The tokens of a batch that one graph computes. Each sequence's tokens follow each other, but the sequences have an order of the pass's own.
  *
- * @param wanted the tokens whose results are read, by their index in the pass
+ * @param pieces the tokens of each sequence
+ * @param wanted the tokens whose results are read, by their index in the pass, rising
+ * @param statesTo the slot from which it leaves its states side by side; {@link #OWN_SLOTS} if each stays in that of its block
  */
-record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
+record Pass(StageBatch batch, List<Token> tokens, List<Range> pieces, List<Integer> wanted, int statesTo) {
     /** Attention reads a multiple of so many cells. GPU kernels need that, and a graph then serves as many steps. */
     static final int CELL_STEP = 256;
+
+    static final int OWN_SLOTS = -1;
 
     private static final int PAGE = CacheShape.PAGE_POSITIONS;
 
@@ -32,7 +36,7 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
             int row, GgmlSequence sequence, int position, int end, PagedSequence.@Nullable StateRun<Integer> state) {
         /** The row of a pool's tensors that holds a position of its sequence. */
         int cell(CachePart.Pool pool, int at) {
-            return sequence.stage.blocks(pool).layout.slotOf(sequence.block(pool, at)) * PAGE + at % PAGE;
+            return slot(pool, sequence.block(pool, at)) * PAGE + at % PAGE;
         }
 
         /** The same for a part whose rows may stand for several positions. */
@@ -40,32 +44,36 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
             return cell(part.pool(), at) / Math.min(PAGE, part.ratio());
         }
 
-        int stateBefore() {
-            var run = Objects.requireNonNull(state);
-            return position > run.first() ? run.to() : Objects.requireNonNullElse(run.from(), Blocks.ZERO_STATE);
+        private int slot(CachePart.Pool pool, int block) {
+            return sequence.stage.blocks(pool).layout.slotOf(block);
         }
 
+        /** The slot of the state that it reads. */
+        int stateBefore() {
+            var run = Objects.requireNonNull(state);
+            return slot(
+                    CachePart.Pool.STATES,
+                    position > run.first() ? run.to() : Objects.requireNonNullElse(run.from(), Blocks.ZERO_STATE));
+        }
+
+        /** The slot of the state that its run leaves. */
         int stateAfter() {
-            return Objects.requireNonNull(state).to();
+            return slot(CachePart.Pool.STATES, Objects.requireNonNull(state).to());
         }
 
         boolean beginsRun() {
             return state != null && state.first() == position;
         }
+
+        /** The first position of the first page that it may see. */
+        int firstSeen(CachePart.Pool pool) {
+            return pool == CachePart.Pool.WINDOW ? sequence.windowStart(position) : 0;
+        }
     }
 
-    record Range(int first, int count) {}
-
-    /**
-     * All that a graph depends on.
-     *
-     * @param longest the positions of the longest sequence, rounded up
-     * @param runs tokens that update one state, or that choose among one sequence's blocks
-     */
-    record Shape(
-            int tokens, int wanted, boolean finalStates, Range pages, Range window, int longest, List<Range> runs) {
-        Range cells(CachePart.Pool pool) {
-            return pool == CachePart.Pool.WINDOW ? window : pages;
+    record Range(int first, int count) {
+        int end() {
+            return first + count;
         }
     }
 
@@ -92,26 +100,29 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
         return tokens;
     }
 
-    Shape shape() {
-        List<Range> runs = new ArrayList<>();
-        for (int first = 0, end = 1; end <= tokens.size(); end++) {
-            if (end == tokens.size() || tokens.get(end).beginsRun()) {
-                runs.add(new Range(first, end - first));
+    /** The lengths of the runs among one sequence's tokens. */
+    static List<Integer> runs(List<Token> piece) {
+        List<Integer> runs = new ArrayList<>(1);
+        for (int first = 0, end = 1; end <= piece.size(); end++) {
+            if (end == piece.size() || piece.get(end).beginsRun()) {
+                runs.add(end - first);
                 first = end;
             }
         }
-        int longest = tokens.stream()
-                .mapToInt(token -> (token.position() / CELL_STEP + 1) * CELL_STEP)
-                .max()
-                .orElseThrow();
-        return new Shape(
-                tokens.size(),
-                wanted.size(),
-                batch.finalStates() != null,
-                cells(tokens, CachePart.Pool.PAGES),
-                cells(tokens, CachePart.Pool.WINDOW),
-                longest,
-                runs);
+        return runs;
+    }
+
+    Pass leavingStatesAt(int slot) {
+        return new Pass(batch, tokens, pieces, wanted, slot);
+    }
+
+    /** The slot of the state that a token's run leaves. */
+    int stateAfter(int token) {
+        return statesTo == OWN_SLOTS ? tokens.get(token).stateAfter() : statesTo + token;
+    }
+
+    List<Token> of(Range piece) {
+        return tokens.subList(piece.first(), piece.end());
     }
 
     /** The pages that these tokens may see. */
@@ -120,15 +131,16 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
         for (int i = 0; i < tokens.size(); ) {
             Token token = tokens.get(i);
             int count = Math.min(tokens.size() - i, token.end() - token.position());
-            int first = pool == CachePart.Pool.WINDOW ? token.sequence().windowStart(token.position()) : 0;
-            token.sequence().blocks(pool, first, token.position() + count).forEach(pages::set);
+            token.sequence()
+                    .blocks(pool, token.firstSeen(pool), token.position() + count)
+                    .forEach(pages::set);
             i += count;
         }
         return pages;
     }
 
-    /** The cells among which lie all that these tokens may see. */
-    static Range cells(List<Token> tokens, CachePart.Pool pool) {
+    /** The cells among which lie all that these tokens may see. They are in the order of their batch. */
+    static Range span(List<Token> tokens, CachePart.Pool pool) {
         PageLayout layout = tokens.getFirst().sequence().stage.blocks(pool).layout;
         IntSummaryStatistics pages =
                 pages(tokens, pool).stream().map(layout::slotOf).summaryStatistics();
@@ -136,6 +148,10 @@ record Pass(StageBatch batch, List<Token> tokens, List<Integer> wanted) {
             return new Range(0, CELL_STEP);
         }
         int first = pages.getMin() * PAGE / CELL_STEP * CELL_STEP;
-        return new Range(first, Math.ceilDiv((pages.getMax() + 1) * PAGE, CELL_STEP) * CELL_STEP - first);
+        return new Range(first, rounded((pages.getMax() + 1) * PAGE) - first);
+    }
+
+    static int rounded(int cells) {
+        return Math.ceilDiv(cells, CELL_STEP) * CELL_STEP;
     }
 }

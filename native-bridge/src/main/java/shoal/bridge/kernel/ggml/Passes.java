@@ -1,8 +1,9 @@
 package shoal.bridge.kernel.ggml;
 
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CachePart;
@@ -19,18 +20,20 @@ final class Passes {
     static final int MOST_LOGIT_ROWS = 64;
     static final long MASK_VALUES_A_TOKEN = 16_384;
 
-    /** Each adds nodes to every recurrent layer. */
-    static final int MOST_RUNS = 16;
+    /** Each run, or each group of sequences that are alike, adds nodes to every layer. */
+    static final int MOST_RUNS = 32;
 
     private final StageProgram program;
     private final double launchFlops;
     private long largestMatrix = 1;
     private final boolean isSparse;
+    private final PassShapes shapes;
 
     /** @param launchFlops the most work of one operation */
     Passes(StageProgram program, double launchFlops) {
         this.program = program;
         this.launchFlops = launchFlops;
+        shapes = new PassShapes(program);
         isSparse =
                 program.body().stream().anyMatch(op -> op instanceof CacheOp.AttendRows rows && rows.blocks() != null);
         for (Op op : program.body()) {
@@ -52,33 +55,55 @@ final class Passes {
         largestMatrix = Math.max(largestMatrix, (long) matrix.rows() / of * used * matrix.columns());
     }
 
-    /** @param seesNext whether a token attends to the one after it, which must then be in its pass */
-    List<Pass> of(StageBatch batch, List<Pass.Token> tokens, Predicate<Pass.Token> seesNext, int mostTokens) {
-        long cells = Math.max(
-                Pass.cells(tokens, CachePart.Pool.PAGES).count(),
-                Pass.cells(tokens, CachePart.Pool.WINDOW).count());
+    /**
+     * @param seesNext whether a token attends to the one after it, which must then be in its pass
+     * @param listsCells as {@link PassShapes#of}
+     */
+    List<Pass> of(
+            StageBatch batch,
+            List<Pass.Token> tokens,
+            Predicate<Pass.Token> seesNext,
+            int mostTokens,
+            boolean listsCells) {
+        long cells = 1;
+        for (StageBatch.Slice slice : batch.slices()) {
+            cells = Math.max(cells, Pass.rounded(slice.firstPosition() + slice.tokenCount()));
+        }
+        if (!listsCells) {
+            cells = Math.max(
+                    Pass.span(tokens, CachePart.Pool.PAGES).count(),
+                    Pass.span(tokens, CachePart.Pool.WINDOW).count());
+        }
         long byTime = (long) (launchFlops / (2 * largestMatrix));
         // The plan has room for a usual pass's mask at any depth, but not for the scores that sparse attention gives
         // each cell.
         long byMemory = Math.max(isSparse ? 1 : USUAL_TOKENS, mostTokens * MASK_VALUES_A_TOKEN / cells);
         int most = Integer.highestOneBit(Math.clamp(Math.min(byTime, byMemory), 1, mostTokens));
         List<Pass> passes = new ArrayList<>();
-        List<Integer> wanted = new ArrayList<>();
+        Set<List<Integer>> kinds = new HashSet<>();
         int first = 0;
+        int firstOfPiece = 0;
+        int wanted = 0;
         int runs = 0;
         for (Pass.Token token : tokens) {
-            if (!program.givesLogits() || Arrays.binarySearch(batch.logitRows(), token.row()) >= 0) {
-                wanted.add(token.row() - first);
-            }
-            runs += token.beginsRun() ? 1 : 0;
             int end = token.row() + 1;
-            boolean full = end - first >= most
-                    || runs >= MOST_RUNS
-                    || (program.givesLogits() && wanted.size() >= MOST_LOGIT_ROWS);
-            if (end == tokens.size() || (full && (token.position() + 1 == token.end() || !seesNext.test(token)))) {
-                passes.add(new Pass(batch, tokens.subList(first, end), List.copyOf(wanted)));
-                wanted.clear();
+            boolean endsSlice = token.position() + 1 == token.end();
+            wanted += shapes.isWanted(batch, token) ? 1 : 0;
+            if (shapes.lowersEachRun) {
+                runs += token.beginsRun() ? 2 : 0; // Its nodes are many.
+            } else if (endsSlice && (listsCells || token.state() != null)) {
+                List<Integer> kind = Pass.runs(tokens.subList(firstOfPiece, end));
+                runs += kinds.add(kind) ? kind.size() : 0;
+            }
+            firstOfPiece = endsSlice ? end : firstOfPiece;
+            boolean full =
+                    end - first >= most || runs >= MOST_RUNS || (program.givesLogits() && wanted >= MOST_LOGIT_ROWS);
+            if (end == tokens.size() || (full && (endsSlice || !seesNext.test(token)))) {
+                passes.add(shapes.order(batch, tokens.subList(first, end)));
+                kinds.clear();
                 first = end;
+                firstOfPiece = end;
+                wanted = 0;
                 runs = 0;
             }
         }

@@ -56,7 +56,9 @@ final class RowLowering {
     }
 
     Tensor apply(RowOp.Apply op) {
-        Tensor x = graph.read(op.values());
+        // A convolution is fused with its activation only if no node lies between them.
+        Tensor x =
+                graph.latest(op.values()).isMadeBy(Fn.SSM_CONV) ? graph.latest(op.values()) : graph.read(op.values());
         return switch (op.function()) {
             case LINEAR -> tensors.linear(x, op.a(), op.b());
             case SIGMOID -> tensors.linear(tensors.apply(Fn.SIGMOID, x), op.a(), op.b());
@@ -109,18 +111,17 @@ final class RowLowering {
     }
 
     Tensor sinkhorn(RowOp.Sinkhorn op) {
-        if (op.side() == FUSED_STREAMS && tensors.ggml.has(Fn.DSV4_HC_COMB)) {
+        if (op.side() == FUSED_STREAMS && op.iterations() > 0 && tensors.ggml.has(Fn.DSV4_HC_COMB)) {
             // The kernel skips two values for each stream, and would scale and shift the others.
             Tensor values = graph.read(op.values());
             Tensor padded = tensors.concat(List.of(tensors.columns(values, 0, 2 * FUSED_STREAMS), values), 0);
-            StageWeights constants = graph.weights;
             return tensors.make(
                     Fn.DSV4_HC_COMB,
                     GgmlType.F32,
                     Tensors.shape(op.side(), op.side(), graph.rows()),
                     padded,
-                    constants.derived("ones", 3, () -> new float[] {1, 1, 1}),
-                    constants.derived("zeros", padded.size(0), () -> new float[(int) padded.size(0)]),
+                    graph.weights.derived("ones", 3, () -> new float[] {1, 1, 1}),
+                    graph.zeros((int) padded.size(0)),
                     op.epsilon(),
                     op.iterations());
         }

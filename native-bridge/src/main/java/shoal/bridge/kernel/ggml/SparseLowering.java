@@ -27,16 +27,16 @@ final class SparseLowering {
 
     private final GraphBuilder graph;
     private final Tensors tensors;
-    private final StateLowering states;
+    private final RunLowering runs;
     private final AttentionLowering attention;
     private final CacheShape cache;
 
     /** For a slot and a run: (blocks, tokens), minus {@link #HIDDEN} for a selected block and else 0. */
     private final Map<List<Object>, Tensor> selections = new HashMap<>();
 
-    SparseLowering(GraphBuilder graph, StateLowering states, AttentionLowering attention) {
+    SparseLowering(GraphBuilder graph, AttentionLowering attention) {
         this.graph = graph;
-        this.states = states;
+        runs = new RunLowering(graph);
         this.attention = attention;
         tensors = graph.tensors;
         cache = graph.buffers.program.cache();
@@ -48,8 +48,8 @@ final class SparseLowering {
         int ratio = op.ratio();
         int reach = op.reach();
         int pieces = op.in().width() / size;
-        states.eachRun(op.out(), run -> {
-            Tensor history = states.withHistory(op, run);
+        runs.eachRun(op.out(), run -> {
+            Tensor history = runs.withHistory(op, run);
             int rows = (int) history.size(1);
             int blocks = Math.ceilDiv(run.count(), ratio);
             IntBinaryOperator position = (first, i) -> (first / ratio + i / reach + 1) * ratio - reach + i % reach;
@@ -121,9 +121,9 @@ final class SparseLowering {
             Tensor products = tensors.apply(
                     Fn.RELU,
                     tensors.product(
-                            gather(op.part(), run, blocks, 0), states.of(run, graph.read(op.queries()), part.size())));
+                            gather(op.part(), run, blocks, 0), runs.of(run, graph.read(op.queries()), part.size())));
             if (op.headWeights() != null) {
-                products = tensors.apply(Fn.MUL, products, states.of(run, graph.read(op.headWeights()), 1));
+                products = tensors.apply(Fn.MUL, products, runs.of(run, graph.read(op.headWeights()), 1));
             }
             Tensor scores = tensors.reshape(tensors.sumRows(tensors.swap(products, 0)), blocks, run.count());
             // Many scores are exactly 0, and the later block must win among them.
@@ -195,7 +195,7 @@ final class SparseLowering {
         boolean own = blocks.part() == op.part();
         int count = graph.shape.longest() / (own ? 1 : ratio);
         int unselected = blocks.selected() == null ? 0 : HIDDEN;
-        states.eachRun(op.out(), run -> {
+        runs.eachRun(op.out(), run -> {
             Tensor rows = gather(blocks.part(), run, count, 0);
             Tensor mask = numbers(
                     List.of("blocks", ratio, own, unselected), run, Tensors.shape(count, run.count()), (first, i) -> {
@@ -233,11 +233,10 @@ final class SparseLowering {
                         0);
             }
             Tensor queries = tensors.reshape(
-                    states.of(run, graph.read(op.queries()), op.queries().width()),
+                    runs.of(run, graph.read(op.queries()), op.queries().width()),
                     op.queries().width(),
                     run.count());
-            return attention.attend(
-                    op, queries, rows, rows, new Pass.Range(0, (int) rows.size(1)), tensors.cast(mask, GgmlType.F16));
+            return attention.attendGathered(op, queries, rows, tensors.cast(mask, GgmlType.F16));
         });
     }
 
@@ -276,7 +275,7 @@ final class SparseLowering {
     void lower(CacheOp.EmbedNgrams op) {
         HostRows ids = graph.host(op.in());
         int each = op.sizes().length / (op.multipliers().length - 1);
-        graph.shape.runs().forEach(run -> states.withHistory(op, run));
+        graph.shape.runs().forEach(run -> runs.withHistory(op, run));
         graph.write(op.out(), graph.inputs.rows(op, GgmlType.F32, op.out().width(), graph.rows(), (pass, token, to) -> {
             long hash = ids.integer(pass.batch(), token.row(), 0) * op.multipliers()[0];
             boolean ended = false;
@@ -303,6 +302,7 @@ final class SparseLowering {
             return ids.integer(pass.batch(), token.row() - back, 0);
         }
         float[] ring = new float[cache.part(op.part()).size()];
+        graph.buffers.finish(); // The pass before may write it.
         graph.buffers.cache(op.part()).copy(first.stateBefore(), MemorySegment.ofArray(ring), false);
         return (int) ring[(token.position() - back) % ring.length];
     }

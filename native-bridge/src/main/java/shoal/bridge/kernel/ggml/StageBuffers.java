@@ -2,11 +2,9 @@ package shoal.bridge.kernel.ggml;
 
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.SequencedMap;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToIntFunction;
 import shoal.bridge.kernel.CachePart;
@@ -21,17 +19,21 @@ import shoal.codec.gguf.GgmlType;
 final class StageBuffers implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger(StageBuffers.class.getName());
 
-    /** Drafts and concurrent answers vary the size of a step, so several small graphs are kept. Of the large ones, the last is. */
-    private static final int MOST_GRAPHS = 8;
-
     /** A stage that lacks room looks after so many batches whether other programs have freed some. */
     private static final int BATCHES_BETWEEN_LOOKS = 256;
 
-    private static final int SMALL_TOKENS = 16;
+    /** Graphs and a cache that grows in large steps may each take this part of the free memory. */
+    private static final int SPARE_PART = 4;
 
     final StageProgram program;
     final Backend host;
-    final Workspaces workspaces = new Workspaces();
+    final GraphCache graphs = new GraphCache();
+    final KeptLogits logits = new KeptLogits();
+    final PinnedMemory results;
+
+    /** One is written while the other may still be on its way. */
+    private final List<PinnedMemory> inputs;
+
     private final boolean leavesExperts;
     private Sums sums;
     private final Backend device;
@@ -45,7 +47,6 @@ final class StageBuffers implements AutoCloseable {
     private final long capacity;
     private final Map<PreparedWeights, Boolean> staysOnHost = new HashMap<>();
     private final StageCache cache;
-    private final SequencedMap<Pass.Shape, StageGraph> graphs = new LinkedHashMap<>();
     private volatile MemoryPlan.Share share;
     private StageWeights weights;
     private StageWeights hostWeights;
@@ -58,8 +59,10 @@ final class StageBuffers implements AutoCloseable {
     private boolean banished;
     private long batches;
     private long reviewedPositions;
-    private boolean spilled;
-    private int graphsBuilt;
+    private volatile boolean spilled;
+    private int uploads;
+    private volatile boolean listsCells;
+    private volatile boolean isAlone;
 
     /**
      * @param host ggml's CPU back end, which may be the device too
@@ -73,6 +76,8 @@ final class StageBuffers implements AutoCloseable {
         this.program = program;
         this.device = device;
         this.host = host;
+        results = new PinnedMemory(device);
+        inputs = List.of(new PinnedMemory(device), new PinnedMemory(device));
         cache = new StageCache(program.cache(), this::dropGraphs);
         capacity = device.shares.measure();
         whole = new MemoryPlan(program, capacity, positions)
@@ -193,6 +198,7 @@ final class StageBuffers implements AutoCloseable {
         cache.move(device, (part, _) -> part.layer() < next.layers() ? device : host);
         renewWeights();
         share = next;
+        isAlone = false;
         describe(List.of());
         if (next.layers() > 0) {
             load(); // Weights go first, since a long cache can do without the device.
@@ -204,13 +210,51 @@ final class StageBuffers implements AutoCloseable {
                         + " of a stage's " + whole.layers() + " layers");
     }
 
-    /** Loads all weights, and returns the graph of a first decode step. */
-    StageGraph load() {
-        var cells = new Pass.Range(0, Pass.CELL_STEP);
-        StageGraph first =
-                graph(new Pass.Shape(1, 1, false, cells, cells, Pass.CELL_STEP, List.of(new Pass.Range(0, 1))));
+    /** Loads all weights, and makes the graph of a first decode step. */
+    void load() {
+        var shapes = new PassShapes(program);
+        listsCells = device.ggml.has(Fn.FLASH_ATTN_EXT_ROWS)
+                && !program.needsWholeTexts()
+                && unsupported(shapes.first(true)) <= unsupported(shapes.first(false));
+        StageGraph first = graph(shapes.first(listsCells), () -> {});
         describe(first.unsupported());
-        return first;
+        isAlone = main() != host && first.isAlone();
+    }
+
+    /** How many later tokens each token of a picture sees, if any does. */
+    Optional<HostRows> ahead() {
+        if (program.pictures() == null) {
+            return Optional.empty();
+        }
+        try (var probe = new StageGraph(this, new PassShapes(program).first(listsCells, true))) {
+            return Optional.ofNullable(probe.ahead());
+        }
+    }
+
+    private int unsupported(PassShape shape) {
+        try (var probe = new StageGraph(this, shape)) {
+            return probe.unsupported().size();
+        }
+    }
+
+    /** Whether each sequence attends to a list of its own cells. Any thread may ask. */
+    boolean listsCells() {
+        return listsCells;
+    }
+
+    /** Whether a device computes all of the stage without the CPU. Any thread may ask. */
+    boolean isAlone() {
+        return isAlone && !spilled;
+    }
+
+    /** Waits for the pass that is running. */
+    void finish() {
+        device.finish();
+        host.finish();
+    }
+
+    PinnedMemory nextInputs() {
+        return inputs.get(uploads++ & 1);
     }
 
     private void describe(List<String> unsupported) {
@@ -257,7 +301,7 @@ final class StageBuffers implements AutoCloseable {
     }
 
     private boolean multiplies(PreparedWeights matrix, int stacked) {
-        try (var probe = new Tensors(device.ggml, 3)) {
+        try (var probe = new Tensors(device.ggml, 5)) {
             return device.device.supports(probe.product(
                             probe.create(matrix.type(), matrix.columns(), matrix.rows() / stacked, stacked),
                             probe.create(GgmlType.F32, matrix.columns(), 1, stacked))
@@ -285,7 +329,20 @@ final class StageBuffers implements AutoCloseable {
             reviewedPositions = 2 * wanted;
             sendExpertsAway(reviewedPositions);
         }
-        cache.grow(needed, this::placeFor);
+        cache.grow(needed, () -> Math.min(spareBytes(), device.largestTensorBytes()), this::placeFor);
+    }
+
+    /** The host's memory is planned elsewhere, so a device that shares it has none to spare. */
+    private long spareBytes() {
+        return device.device.hasOwnMemory() && main() == device ? device.room() / SPARE_PART : 0;
+    }
+
+    void copyBlock(CachePart.Pool pool, int fromSlot, int toSlot) {
+        for (int part = 0; part < program.cache().parts().size(); part++) {
+            if (program.cache().part(part).pool() == pool) {
+                cache(part).copyTo(fromSlot, cache(part), toSlot, 1);
+            }
+        }
     }
 
     /** Attention on the CPU costs a token more than experts there do. The weights are loaded anew for this, so the room doubles each time. */
@@ -308,6 +365,9 @@ final class StageBuffers implements AutoCloseable {
             return host;
         }
         BooleanSupplier fits = () -> bytes <= device.room();
+        if (!spilled && !fits.getAsBoolean()) {
+            freeGraphs();
+        }
         device.shares.makeRoom(this, fits);
         if (fits.getAsBoolean()) {
             return device;
@@ -325,7 +385,7 @@ final class StageBuffers implements AutoCloseable {
     /** Returns false if the device has no memory for that now. */
     boolean swap(CachePart.Pool pool, List<PageLayout.Swap> swaps) {
         try {
-            cache.swap(pool, swaps, main(), host, workspaces);
+            cache.swap(pool, swaps, main(), host, graphs.workspaces);
             return true;
         } catch (DeviceException failure) {
             if (failure.lost()) {
@@ -339,24 +399,16 @@ final class StageBuffers implements AutoCloseable {
         cache.clear();
     }
 
-    StageGraph graph(Pass.Shape shape) {
-        StageGraph graph = graphs.remove(shape);
-        if (graph == null) {
-            for (Pass.Shape older : List.copyOf(graphs.keySet())) {
-                if (graphs.size() >= MOST_GRAPHS || Math.min(older.tokens(), shape.tokens()) > SMALL_TOKENS) {
-                    Objects.requireNonNull(graphs.remove(older)).close();
-                }
-            }
-            graph = build(shape);
+    /** @param beforeMemory runs once all is done that a running pass cannot be harmed by */
+    StageGraph graph(PassShape shape, Runnable beforeMemory) {
+        if (graphs.get(shape) instanceof StageGraph kept) {
+            beforeMemory.run();
+            return kept;
         }
-        graphs.put(shape, graph);
-        return graph;
-    }
-
-    /** As in llama.cpp, each chunk of a prompt gets a new graph, since it reads more cells than the last. */
-    private StageGraph build(Pass.Shape shape) {
         var graph = new StageGraph(this, shape);
         try {
+            beforeMemory.run();
+            graphs.makeWay(shape, spareBytes());
             weights.load();
             hostWeights.load();
             graph.allocate();
@@ -364,13 +416,13 @@ final class StageBuffers implements AutoCloseable {
             graph.close();
             throw full;
         }
-        graphsBuilt++;
+        graphs.add(shape, graph);
         return graph;
     }
 
     GgmlStage.Counts counts() {
-        StageGraph last = graphs.lastEntry().getValue();
-        return new GgmlStage.Counts(last.nodes(), last.splits(), graphsBuilt, weights.mappedBytes());
+        StageGraph last = graphs.last();
+        return new GgmlStage.Counts(last.nodes(), last.splits(), graphs.built(), weights.mappedBytes());
     }
 
     private void renewWeights() {
@@ -386,21 +438,24 @@ final class StageBuffers implements AutoCloseable {
         staysOnHost.clear();
     }
 
-    /** Their workspaces stay for the next ones. */
     private void dropGraphs() {
-        graphs.values().forEach(StageGraph::close);
-        graphs.clear();
+        finish();
+        logits.save(host);
+        graphs.drop();
     }
 
     void freeGraphs() {
         dropGraphs();
-        workspaces.free();
+        graphs.workspaces.free();
     }
 
     @Override
     public void close() {
         device.shares.remove(this);
+        logits.close();
         dropWeights();
         cache.close();
+        results.close();
+        inputs.forEach(PinnedMemory::close);
     }
 }

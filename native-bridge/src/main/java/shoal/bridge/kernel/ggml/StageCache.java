@@ -1,11 +1,13 @@
 package shoal.bridge.kernel.ggml;
 
 import java.lang.foreign.MemorySegment;
+import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.LongSupplier;
 import java.util.function.ToIntFunction;
 import java.util.stream.IntStream;
 import shoal.bridge.kernel.CachePart;
@@ -19,7 +21,11 @@ final class StageCache implements AutoCloseable {
 
     private static final int PAGE_STEP = Pass.CELL_STEP / CacheShape.PAGE_POSITIONS;
 
+    private static final int FIRST_PAGES = 32 * PAGE_STEP;
+    private static final int FIRST_STATES = 16;
+
     private final CacheShape shape;
+    private final Map<CachePart.Pool, Integer> held = new EnumMap<>(CachePart.Pool.class);
     private final Runnable beforeChange;
     private final Map<Integer, PartTensors> parts = new HashMap<>();
 
@@ -54,18 +60,36 @@ final class StageCache implements AutoCloseable {
         return (long) ((tensorBytes / planeBytes - PAGE_STEP) / GROWTH * CacheShape.PAGE_POSITIONS);
     }
 
-    /** Grows each part to the blocks that its pool has handed out. */
-    void grow(ToIntFunction<CachePart.Pool> needed, Placing placing) {
-        for (int index = 0; index < shape.parts().size(); index++) {
-            CachePart part = shape.part(index);
-            int blocks = Math.max(1, needed.applyAsInt(part.pool()));
-            if (!parts.containsKey(index) || part(index).blocks() < blocks) {
-                beforeChange.run();
-                int step = part.pool() == CachePart.Pool.STATES ? 2 : PAGE_STEP;
-                int grown = Math.ceilDiv((int) (blocks * GROWTH), step) * step;
-                replace(index, placing.of(part, grown * part.blockBytes(shape.type())), grown);
+    /**
+     * Grows each part to the blocks that its pool has handed out.
+     *
+     * @param spareBytes of the device. Each growth costs all graphs, so it doubles the cache while that takes few of them
+     */
+    void grow(ToIntFunction<CachePart.Pool> needed, LongSupplier spareBytes, Placing placing) {
+        for (CachePart.Pool pool : CachePart.Pool.values()) {
+            int blocks = Math.max(1, needed.applyAsInt(pool));
+            if (blocks > held.getOrDefault(pool, 0)) {
+                int step = pool == CachePart.Pool.STATES ? 2 : PAGE_STEP;
+                int ample = Math.max(2 * blocks, pool == CachePart.Pool.STATES ? FIRST_STATES : FIRST_PAGES);
+                boolean isAmple = ample * shape.blockBytes(pool) <= spareBytes.getAsLong();
+                grow(pool, blocks, Math.ceilDiv(isAmple ? ample : (int) (blocks * GROWTH), step) * step, placing);
             }
         }
+    }
+
+    private void grow(CachePart.Pool pool, int needed, int grown, Placing placing) {
+        int least = Integer.MAX_VALUE;
+        for (int index = 0; index < shape.parts().size(); index++) {
+            CachePart part = shape.part(index);
+            if (part.pool() == pool) {
+                if (!parts.containsKey(index) || part(index).blocks() < needed) {
+                    beforeChange.run();
+                    replace(index, placing.of(part, grown * part.blockBytes(shape.type())), grown);
+                }
+                least = Math.min(least, part(index).blocks());
+            }
+        }
+        held.put(pool, least);
     }
 
     /** Places the parts on one back end anew. Blocks keep their numbers, so sequences notice nothing. */

@@ -1,6 +1,5 @@
 package shoal.bridge.kernel.ggml;
 
-import java.lang.foreign.MemorySegment;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,23 +14,18 @@ import shoal.bridge.kernel.StageProgram;
 
 /** A program, lowered for passes of one shape. ggml's scheduler gives the CPU the nodes that the device cannot run. */
 final class StageGraph implements AutoCloseable {
-    /**
-     * From so many tokens, ggml copies the experts that they use from the host's memory to the device. It is ggml's own threshold, and the
-     * length of a prompt's shortest chunk, so no chunk falls back on the CPU for having been shortened.
-     */
-    private static final int WORTH_COPYING_EXPERTS = 32;
-
+    final GraphInputs inputs;
     private final StageBuffers buffers;
     private final Ggml ggml;
     private final Tensors tensors;
-    private final GraphInputs inputs;
     private final GraphBuilder builder;
     private final Lowering.Results results;
     private final int size;
     private final long graph;
     private @Nullable Workspace workspace;
+    private long bytes;
 
-    StageGraph(StageBuffers buffers, Pass.Shape shape) {
+    StageGraph(StageBuffers buffers, PassShape shape) {
         this.buffers = buffers;
         ggml = buffers.main().ggml;
         StageProgram program = buffers.program;
@@ -50,13 +44,18 @@ final class StageGraph implements AutoCloseable {
         builder.roots.forEach(root -> ggml.call(Fn.BUILD_FORWARD_EXPAND, graph, root));
     }
 
-    private static int mostTensors(Op any, Pass.Shape shape) {
-        int ofCuts = FlashAttention.mostTensors(shape.tokens());
+    private static int mostTensors(Op any, PassShape shape) {
+        int ofCuts = FlashAttention.mostTensors(shape.tokens())
+                + 32 * shape.queries().size();
+        int runs = shape.runs().size()
+                + shape.updates().stream()
+                        .mapToInt(group -> group.runs().size())
+                        .sum();
         return 32
                 + switch (any) {
                     case CacheOp.AttendRows _, CacheOp.AttendSpans _ ->
-                        (64 + ofCuts) * shape.runs().size();
-                    case CacheOp _ -> 64 * shape.runs().size();
+                        (64 + ofCuts) * Math.max(1, shape.runs().size());
+                    case CacheOp _ -> 64 * runs;
                     case Op.Attention _, Op.BidirectionalAttention _ -> ofCuts;
                     case Op.Experts op -> 2 * op.used();
                     case ProductOp.Mixture op -> 2 * op.used();
@@ -70,31 +69,38 @@ final class StageGraph implements AutoCloseable {
     void allocate() {
         Map<Tensor, Backend> pinned = new HashMap<>();
         builder.onHost.forEach(node -> pinned.put(node, buffers.host));
-        workspace = buffers.workspaces.take(
-                buffers.main(), buffers.host, size, builder.shape.tokens() >= WORTH_COPYING_EXPERTS, taken -> {
+        workspace = buffers.graphs.workspaces.take(
+                buffers.main(), buffers.host, size, Workspace.Kind.of(builder.shape.tokens()), taken -> {
                     inputs.place(taken);
-                    taken.place(graph, pinned);
+                    taken.place(graph, pinned, builder.shape);
                 });
+        bytes = workspace.bytes();
     }
 
-    /** @param output receives the wanted rows */
-    void run(Pass pass, MemorySegment output) {
-        inputs.upload(pass);
-        Objects.requireNonNull(workspace).compute(graph);
-        if (results.output() instanceof Tensor rows) {
-            Transfers.copy(ggml, rows, 0, output.asSlice(0, rows.bytes()), false);
-        }
-        if (results.finalStates() instanceof Tensor rows) {
-            long offset = rows.bytes()
-                    / pass.tokens().size()
-                    * pass.tokens().getFirst().row();
-            Transfers.copy(
-                    ggml,
-                    rows,
-                    0,
-                    Objects.requireNonNull(pass.batch().finalStates()).asSlice(offset, rows.bytes()),
-                    false);
-        }
+    /** What its tensors take of the device. */
+    long bytes() {
+        return bytes;
+    }
+
+    /** Queues the graph, and the copies of its results. */
+    PassResults launch(Pass pass, PinnedMemory staging) {
+        Workspace place = Objects.requireNonNull(workspace);
+        place.launch(graph);
+        return new PassResults(pass, buffers.program.givesLogits(), results, staging, (from, offset, to) -> {
+            if (place.isAlone()) {
+                place.main.queueCopy(from, offset, to, false);
+            } else {
+                Transfers.copy(ggml, from, offset, to, false);
+            }
+        });
+    }
+
+    boolean isClosed() {
+        return workspace == null;
+    }
+
+    boolean isAlone() {
+        return Objects.requireNonNull(workspace).isAlone();
     }
 
     @Nullable HostRows ahead() {
@@ -122,8 +128,9 @@ final class StageGraph implements AutoCloseable {
     @Override
     public void close() {
         if (workspace != null) {
-            buffers.workspaces.giveBack(workspace);
+            buffers.graphs.workspaces.giveBack(workspace);
         }
+        workspace = null;
         tensors.close();
     }
 }

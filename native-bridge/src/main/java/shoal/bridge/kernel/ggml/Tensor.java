@@ -1,5 +1,6 @@
 package shoal.bridge.kernel.ggml;
 
+import org.jspecify.annotations.Nullable;
 import shoal.codec.gguf.GgmlType;
 
 /** A tensor of ggml's. Its shape and origin are kept here, since no function of ggml tells them. */
@@ -54,10 +55,33 @@ final class Tensor {
 
     /** Undoes an operation that one of ggml's fused operations includes. */
     Tensor operand(Fn function, int index) {
+        return (Tensor) operands(function)[index];
+    }
+
+    float number(Fn function, int index) {
+        return (float) operands(function)[index];
+    }
+
+    private Object[] operands(Fn function) {
         if (!isMadeBy(function)) {
             throw new IllegalStateException(
                     "a result of " + function + " is expected, and this is one of " + unshaped().origin);
         }
-        return (Tensor) unshaped().operands[index];
+        return unshaped().operands;
+    }
+
+    /** The same columns of each row of a contiguous tensor, in values. */
+    record Columns(Tensor rows, long rowStride, long first) {}
+
+    /** Where the values lie that this tensor has copied out of so many wider rows, or null if it is something else. */
+    @Nullable Columns copiedColumns(long rowCount) {
+        Tensor view = isMadeBy(Fn.CONT) ? operand(Fn.CONT, 0) : this;
+        if (view == this || view.origin != Fn.VIEW_4D || view.size(1) != 1 || view.size(2) != rowCount) {
+            return null;
+        }
+        return new Columns(
+                (Tensor) view.operands[0],
+                (long) view.operands[6] / Float.BYTES,
+                (long) view.operands[8] / Float.BYTES);
     }
 }

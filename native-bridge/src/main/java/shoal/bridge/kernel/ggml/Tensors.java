@@ -17,6 +17,7 @@ final class Tensors implements AutoCloseable {
     final Ggml ggml;
     final long address;
     private int count;
+    private @Nullable Tensor one;
 
     Tensors(Ggml ggml, int capacity) {
         this.ggml = ggml;
@@ -80,17 +81,23 @@ final class Tensors implements AutoCloseable {
     }
 
     Tensor view(Tensor of, long[] shape, long rowStride, long planeStride, long offset) {
+        return view(of, shape, rowStride, planeStride, planeStride * shape[2], offset);
+    }
+
+    Tensor view(Tensor of, long[] shape, long rowStride, long planeStride, long cubeStride, long offset) {
         GgmlType type = of.type();
         return make(
-                Fn.VIEW_3D,
+                Fn.VIEW_4D,
                 type,
                 shape,
                 of.unshaped(),
                 shape[0],
                 shape[1],
                 shape[2],
+                shape[3],
                 type.sizeBytes(rowStride),
                 type.sizeBytes(planeStride),
+                type.sizeBytes(cubeStride),
                 type.sizeBytes(offset));
     }
 
@@ -98,6 +105,20 @@ final class Tensors implements AutoCloseable {
     Tensor part(Tensor of, long offset, long... sizes) {
         long[] shape = shape(sizes);
         return view(of, shape, shape[0], shape[0] * shape[1], offset);
+    }
+
+    /** Views the rows as columns. */
+    Tensor transpose(Tensor tensor) {
+        return make(
+                Fn.TRANSPOSE,
+                tensor.type(),
+                shape(tensor.size(1), tensor.size(0), tensor.size(2), tensor.size(3)),
+                tensor);
+    }
+
+    /** Returns the target, once it has the values. */
+    Tensor copyInto(Tensor values, Tensor target) {
+        return make(Fn.CPY, target.type(), target.shape(), values, target);
     }
 
     /** Views some values of each row. */
@@ -166,8 +187,31 @@ final class Tensors implements AutoCloseable {
     }
 
     Tensor product(Tensor matrix, Tensor rows, Sums sums) {
-        Tensor node = make(Fn.MUL_MAT, GgmlType.F32, shape(matrix.size(1), rows.size(1), rows.size(2)), matrix, rows);
+        long[] shape = shape(matrix.size(1), rows.size(1), rows.size(2));
+        Tensor node = needsScale(matrix)
+                ? make(Fn.MUL_MAT_EXT, GgmlType.F32, shape, matrix, rows, one(), 0L)
+                : make(Fn.MUL_MAT, GgmlType.F32, shape, matrix, rows);
         return sums.areWide(matrix, rows) ? precise(node, Fn.MUL_MAT_SET_PREC) : node;
+    }
+
+    /** @param chosen (used, tokens), the matrices of the stack that each token takes */
+    Tensor product(Tensor stack, Tensor rows, Tensor chosen, Sums sums) {
+        long[] shape = shape(stack.size(1), chosen.size(0), chosen.size(1));
+        Tensor node = needsScale(stack)
+                ? make(Fn.MUL_MAT_ID_EXT, GgmlType.F32, shape, stack, rows, chosen, one(), 0L)
+                : make(Fn.MUL_MAT_ID, GgmlType.F32, shape, stack, rows, chosen);
+        return sums.areWide(stack, rows) ? precise(node, null) : node;
+    }
+
+    /** A ggml with these functions aborts in the plain ones for such a matrix. Its version does not tell: 1.1.1 exists in both kinds. */
+    private boolean needsScale(Tensor matrix) {
+        return (matrix.type() == GgmlType.NVFP4 || matrix.type() == GgmlType.F8_E4M3) && ggml.has(Fn.MUL_MAT_EXT);
+    }
+
+    /** The program applies a matrix's scale itself. */
+    private Tensor one() {
+        one = one == null ? apply(Fn.FILL, create(GgmlType.F32, 1), 1f) : one;
+        return one;
     }
 
     /** Asks for sums with F32's range. */
@@ -177,7 +221,7 @@ final class Tensors implements AutoCloseable {
             ggml.call(
                     way,
                     node,
-                    way == Fn.PREC_SET_ACC && !node.isMadeBy(Fn.FLASH_ATTN_EXT) ? PRECISION_BF16 : PRECISION_F32);
+                    way == Fn.PREC_SET_ACC && olderWay != Fn.FLASH_ATTN_EXT_SET_PREC ? PRECISION_BF16 : PRECISION_F32);
         }
         return node;
     }

@@ -10,10 +10,10 @@ final class Workspaces {
     private final List<Workspace> idle = new ArrayList<>();
 
     /** Returns one for a graph of so many tensors, which {@code placing} has put there. The caller gives it back. */
-    Workspace take(Backend main, Backend host, int tensors, boolean offloads, Consumer<Workspace> placing) {
+    Workspace take(Backend main, Backend host, int tensors, Workspace.Kind kind, Consumer<Workspace> placing) {
         Workspace taken = null;
         for (Workspace each : List.copyOf(idle.reversed())) {
-            if (taken == null && each.offloads == offloads) {
+            if (taken == null && each.kind == kind) {
                 idle.remove(each);
                 if (each.main == main && each.holds(tensors)) {
                     taken = each;
@@ -22,7 +22,7 @@ final class Workspaces {
                 }
             }
         }
-        taken = taken == null ? new Workspace(main, host, tensors, offloads) : taken;
+        taken = taken == null ? new Workspace(main, host, tensors, kind) : taken;
         try {
             placing.accept(taken);
         } catch (DeviceException full) {

@@ -53,7 +53,7 @@ final class DryPenalty {
         }
     }
 
-    void apply(float[] logits, TokenHistory history) {
+    void apply(LogitRow row, TokenHistory history) {
         int reach = settings.lastN() < 0 ? history.size() : Math.min(settings.lastN(), history.size());
         int allowed = settings.allowedLength();
         if (reach <= allowed) {
@@ -65,12 +65,13 @@ final class DryPenalty {
         }
         double maxExponent = settings.base() > 1.000001f ? MAX_LOG / StrictMath.log(settings.base()) : 0;
         longestBehind(history, reach, longest).forEach((token, length) -> {
-            if (token >= 0 && token < logits.length && !isBreaker(token)) {
+            if (!isBreaker(token)) {
                 double exponent = length - allowed;
                 if (maxExponent > 0 && exponent > maxExponent) {
                     exponent = maxExponent;
                 }
-                logits[token] -= (float) (settings.multiplier() * StrictMath.pow(settings.base(), exponent));
+                float penalty = (float) (settings.multiplier() * StrictMath.pow(settings.base(), exponent));
+                row.change(token, logit -> logit - penalty);
             }
         });
     }

@@ -6,6 +6,8 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Threads;
 import shoal.bridge.kernel.TopLogits;
@@ -25,6 +27,12 @@ import shoal.codec.wire.TokenLogprob;
  */
 public final class Sampler {
     private static final long GOLDEN_GAMMA = 0x9e3779b97f4a7c15L;
+
+    /** A device adds a row's exponentials in F32, and is wrong by at most this share. */
+    private static final double SUM_ERROR = 2e-5;
+
+    /** DRY seldom makes more of the likeliest tokens unlikely. */
+    private static final int DRY_PLACES = 16;
 
     /** What a random number is for, so that none is used twice. */
     private enum Draw {
@@ -113,143 +121,189 @@ public final class Sampler {
         if (logits.length == 0) {
             throw new IllegalArgumentException("there are no logits");
         }
-        if (sampling.needsHistory() && history.size() != position) {
-            throw new IllegalArgumentException("sampling at position " + position + " needs all tokens before it, only "
-                    + history.size() + " are known");
-        }
+        follow(history, position);
         var blocks = new LogitBlockMaxima(logits, threads);
-        int best = blocks.best();
-        if (thoughts != null) {
-            thoughts.goTo(history);
-        }
-        float[] changed = changed(logits, history);
+        var row = new LogitRow(logits);
+        change(row, history);
         Choice choice = choose(
-                changed == logits ? blocks : new LogitBlockMaxima(changed, threads),
+                row.values() == logits ? blocks : new LogitBlockMaxima(row.values(), threads),
+                UnseenTokens.NONE,
                 position,
                 state,
                 Draw.TOKEN,
                 Draw.XTC);
-        if (grammar != null) {
-            grammar.goTo(history.toArray(), history.promptSize());
-        }
-        int forced = thoughts == null ? ThoughtCounter.NONE : thoughts.forced();
-        if (forced != ThoughtCounter.NONE && (grammar == null || grammar.allows(forced))) {
-            choice = new Choice(forced, state);
-        } else if (grammar != null) {
-            if (choice.id() < 0 || !grammar.allows(choice.id())) {
-                BitSet allowed = grammar.allowed();
-                boolean any = false;
-                for (int id = 0; id < changed.length; id++) {
-                    if (!allowed.get(id)) {
-                        changed[id] = Float.NEGATIVE_INFINITY;
-                    } else if (changed[id] != Float.NEGATIVE_INFINITY) {
-                        any = true;
-                    }
-                }
-                if (!any) {
-                    throw new IllegalStateException(
-                            "no token of this vocabulary fits the grammar behind the text so far; change the grammar");
-                }
-                choice = choose(
-                        new LogitBlockMaxima(changed, threads),
-                        position,
-                        state,
-                        Draw.TOKEN_IN_GRAMMAR,
-                        Draw.XTC_IN_GRAMMAR);
-            }
+        if (forced() != ThoughtCounter.NONE) {
+            choice = new Choice(forced(), state);
+        } else if (grammar != null && !grammar.allows(choice.id())) {
+            choice = chooseAllowed(row, grammar.allowed(), position, state);
         }
         if (choice.id() < 0) {
             throw new IllegalStateException("the logit biases leave no token to choose");
         }
-        double logSum = blocks.logSum(logits[best]);
-        return new SampledToken(
-                choice.id(),
-                (float) ((double) logits[choice.id()] - logits[best] - logSum),
-                top(blocks, best, logSum),
-                choice.next());
+        return sampling.logprobs() == 0 ? SampledToken.of(choice.id(), choice.next()) : weighed(choice, blocks);
     }
 
-    /**
-     * Returns the k for which the top k logits suffice for {@link #sample(TopLogits, int, SamplingState)}, or 0 if all
-     * logits are needed.
-     */
+    private void follow(TokenHistory history, int position) {
+        if (sampling.needsHistory() && history.size() != position) {
+            throw new IllegalArgumentException("sampling at position " + position + " needs all tokens before it, only "
+                    + history.size() + " are known");
+        }
+        if (thoughts != null) {
+            thoughts.goTo(history);
+        }
+        if (grammar != null) {
+            grammar.goTo(history.toArray(), history.promptSize());
+        }
+    }
+
+    /** The token that ends a thought whose budget is spent, or else {@link ThoughtCounter#NONE}. */
+    private int forced() {
+        int forced = thoughts == null ? ThoughtCounter.NONE : thoughts.forced();
+        return grammar == null || grammar.allows(forced) ? forced : ThoughtCounter.NONE;
+    }
+
+    private Choice chooseAllowed(LogitRow row, BitSet allowed, int position, SamplingState state) {
+        for (int id = allowed.nextClearBit(0); id < row.values().length; id = allowed.nextClearBit(id + 1)) {
+            row.ban(id);
+        }
+        var left = new LogitBlockMaxima(row.values(), threads);
+        if (row.values()[left.best()] == Float.NEGATIVE_INFINITY) {
+            throw new IllegalStateException(
+                    "no token of this vocabulary fits the grammar behind the text so far; change the grammar");
+        }
+        return choose(left, UnseenTokens.NONE, position, state, Draw.TOKEN_IN_GRAMMAR, Draw.XTC_IN_GRAMMAR);
+    }
+
+    // --------------------------------------------------------------------------------- the highest logits alone
+
+    /** How many of a row's highest logits nearly always decide the token; 0 if all are needed. */
     public int deciding() {
-        boolean changes = !sampling.logitBias().isEmpty()
-                || sampling.penalties().isOn()
-                || dry != null
-                || !sampling.grammar().isEmpty();
-        if (changes || sampling.mirostat() != null || sampling.logprobs() > 0) {
+        Sampling.Penalties penalties = sampling.penalties();
+        boolean raises = sampling.logitBias().stream().anyMatch(bias -> bias.bias() > 0)
+                || (penalties.isOn()
+                        && (penalties.repeat() < 1 || penalties.frequency() < 0 || penalties.presence() < 0));
+        if (raises || sampling.mirostat() != null || sampling.logprobs() > 0 || wanted() >= TopLogits.MOST) {
             return 0;
         }
-        boolean mayDropTheBest = sampling.xtc().isOn() || sampling.typicalP() < 1;
-        return sampling.temperature() == 0 && !mayDropTheBest ? 1 : sampling.topK();
+        if (wanted() == 0) {
+            return mayDropTheBest() ? 0 : TopLogits.MOST;
+        }
+        // Each token that is made less likely may give its place to another. One more shows that none below is as high.
+        long lowered = sampling.logitBias().size()
+                + (thoughts == null ? 0 : 1)
+                + (dry == null ? 0 : DRY_PLACES)
+                + (!penalties.isOn() ? 0L : penalties.lastN() < 0 ? TopLogits.MOST : penalties.lastN());
+        return (int) Math.min(TopLogits.MOST, wanted() + lowered + 1);
+    }
+
+    /** How many of the likeliest tokens enter the chain; 0 for all. */
+    private int wanted() {
+        return sampling.temperature() == 0 && !mayDropTheBest() ? 1 : sampling.topK();
+    }
+
+    private boolean mayDropTheBest() {
+        return sampling.mirostat() == null && (sampling.xtc().isOn() || sampling.typicalP() < 1);
     }
 
     /**
-     * As {@link #sample(float[], int, TokenHistory, SamplingState)}, which gives the same token; its log probability may differ in the
-     * last bits, since the sum over the vocabulary came in F32.
+     * Gives the token that {@link #sample(float[], int, TokenHistory, SamplingState)} gives.
      *
      * @param top as many as {@link #deciding} says, or the whole vocabulary if that has fewer
+     * @param whole is asked for the row if those leave a doubt, or if the grammar refuses their token
      */
-    public SampledToken sample(TopLogits top, int position, SamplingState state) {
-        Choice choice = choose(new LogitBlockMaxima(top.logits(), threads), position, state, Draw.TOKEN, Draw.XTC);
-        float logit = top.logits()[choice.id()];
-        double logprob = (double) logit - top.logits()[0] - StrictMath.log(top.sum());
-        return new SampledToken(top.ids()[choice.id()], (float) logprob, List.of(), choice.next());
+    public SampledToken sample(
+            TopLogits top, Supplier<float[]> whole, int position, TokenHistory history, SamplingState state) {
+        follow(history, position);
+        int id = forced() == ThoughtCounter.NONE ? chooseAmong(top, position, history, state) : forced();
+        return id < 0 || (grammar != null && !grammar.allows(id))
+                ? sample(whole.get(), position, history, state)
+                : SampledToken.of(id, state);
     }
 
-    /** @param id -1 if no token is left */
+    /** Returns -1 if the token may be another. */
+    private int chooseAmong(TopLogits top, int position, TokenHistory history, SamplingState state) {
+        var row = new LogitRow(top);
+        change(row, history);
+        float[] values = row.values();
+        float highest = top.logits()[0];
+        float ceiling = top.logits()[top.logits().length - 1];
+        double sunk = 0;
+        int seen = 0;
+        for (int i = 0; i < values.length; i++) {
+            if (values[i] > ceiling) {
+                seen++;
+            } else { // A token that was not picked may come before it.
+                sunk += Exponential.of((double) values[i] - highest);
+                row.dropAt(i);
+            }
+        }
+        if (seen < Math.max(1, wanted()) || (wanted() == 0 && Float.isNaN(top.sum()))) {
+            return -1;
+        }
+        var blocks = new LogitBlockMaxima(values, Threads.CALLER);
+        ToIntFunction<UnseenTokens> placeWith = unseen ->
+                choose(blocks, unseen, position, state, Draw.TOKEN, Draw.XTC).id();
+        int place;
+        if (wanted() > 0) {
+            place = placeWith.applyAsInt(UnseenTokens.NONE);
+        } else {
+            double unpicked = top.sum();
+            for (float logit : top.logits()) {
+                unpicked -= Exponential.of((double) logit - highest);
+            }
+            double error = SUM_ERROR * top.sum();
+            double penalised = row.changesOutside() * Exponential.of((double) ceiling - highest);
+            double best = values[blocks.best()];
+            double unit = Exponential.of(best - highest);
+            place = placeWith.applyAsInt(
+                    new UnseenTokens((sunk + Math.max(0, unpicked - error - penalised)) / unit, ceiling - best, false));
+            int latest = placeWith.applyAsInt(
+                    new UnseenTokens((sunk + Math.max(0, unpicked + error)) / unit, ceiling - best, true));
+            place = place == latest ? place : -1;
+        }
+        return place < 0 ? -1 : row.idAt(place);
+    }
+
+    /** @param id -1 if no token is left, or if it is among the unseen */
     private record Choice(int id, SamplingState next) {}
 
     // ------------------------------------------------------------------------------------- logits that change
 
-    /** Returns a copy with biases and penalties applied, or the given array if there are none and no grammar. */
-    private float[] changed(float[] logits, TokenHistory history) {
-        boolean penalises = sampling.mirostat() == null && (sampling.penalties().isOn() || dry != null);
-        int banned = thoughts == null ? ThoughtCounter.NONE : thoughts.banned();
-        if (sampling.logitBias().isEmpty() && !penalises && grammar == null && banned == ThoughtCounter.NONE) {
-            return logits;
-        }
-        float[] changed = logits.clone();
-        if (banned != ThoughtCounter.NONE) {
-            changed[banned] = Float.NEGATIVE_INFINITY;
+    /** Applies biases and penalties. */
+    private void change(LogitRow row, TokenHistory history) {
+        if (thoughts != null && thoughts.banned() != ThoughtCounter.NONE) {
+            row.ban(thoughts.banned());
         }
         for (Sampling.Bias bias : sampling.logitBias()) {
-            if (bias.token() < changed.length) {
-                changed[bias.token()] += bias.bias();
-            }
+            row.change(bias.token(), logit -> logit + bias.bias());
         }
-        if (penalises && sampling.penalties().isOn()) {
-            penalise(changed, history);
+        if (sampling.mirostat() == null && sampling.penalties().isOn()) {
+            penalise(row, history);
         }
-        if (penalises && dry != null) {
-            dry.apply(changed, history);
+        if (dry != null) {
+            dry.apply(row, history);
         }
-        return changed;
     }
 
-    private void penalise(float[] logits, TokenHistory history) {
+    private void penalise(LogitRow row, TokenHistory history) {
         Sampling.Penalties penalties = sampling.penalties();
         int first = penalties.lastN() < 0 ? 0 : Math.max(0, history.size() - penalties.lastN());
         Map<Integer, Integer> counts = new HashMap<>();
         for (int i = first; i < history.size(); i++) {
             counts.merge(history.get(i), 1, Integer::sum);
         }
-        counts.forEach((token, count) -> {
-            if (token >= 0 && token < logits.length) {
-                float logit = logits[token];
-                logit = logit <= 0 ? logit * penalties.repeat() : logit / penalties.repeat();
-                logits[token] = logit - (count * penalties.frequency() + penalties.presence());
-            }
-        });
+        counts.forEach((token, count) -> row.change(
+                token,
+                logit -> (logit <= 0 ? logit * penalties.repeat() : logit / penalties.repeat())
+                        - (count * penalties.frequency() + penalties.presence())));
     }
 
     // ---------------------------------------------------------------------------------------------- the chain
 
-    private Choice choose(LogitBlockMaxima logits, int position, SamplingState state, Draw token, Draw xtc) {
+    private Choice choose(
+            LogitBlockMaxima logits, UnseenTokens unseen, int position, SamplingState state, Draw token, Draw xtc) {
         Sampling.Mirostat mirostat = sampling.mirostat();
-        boolean mayDropTheBest = mirostat == null && (sampling.xtc().isOn() || sampling.typicalP() < 1);
-        if (sampling.temperature() == 0 && !mayDropTheBest) {
+        if (sampling.temperature() == 0 && !mayDropTheBest()) {
             return greedy(logits, state);
         }
         var candidates = logits.likeliest(mirostat == null ? sampling.topK() : 0);
@@ -266,15 +320,17 @@ public final class Sampler {
             candidates.keepFirst(sampling.topK());
         }
         typical(candidates);
-        topP(candidates);
+        UnseenTokens kept = topP(candidates, unseen);
         if (sampling.minP() > 0) {
+            kept = kept.from(StrictMath.log(sampling.minP()));
             candidates.keepAbove(candidates.logit(0) + StrictMath.log(sampling.minP()));
         }
         excludeTop(candidates, position, xtc);
         if (sampling.temperature() == 0) {
             return new Choice(candidates.id(0), state);
         }
-        return new Choice(candidates.idOf(draw(candidates, position, token)), state);
+        int place = draw(candidates, kept, position, token);
+        return new Choice(place < 0 ? -1 : candidates.idOf(place), state);
     }
 
     private Choice greedy(LogitBlockMaxima row, SamplingState state) {
@@ -322,20 +378,22 @@ public final class Sampler {
         candidates.keep(kept);
     }
 
-    private void topP(TokenCandidates candidates) {
+    /** Returns what it keeps of the unseen. */
+    private UnseenTokens topP(TokenCandidates candidates, UnseenTokens unseen) {
         if (sampling.topP() >= 1) {
-            return;
+            return unseen;
         }
-        double sum = sum(candidates, 1);
+        double sum = sum(candidates, 1) + unseen.mass();
         double best = candidates.logit(0);
         double reached = 0;
         for (int i = 0; i < candidates.count(); i++) {
             reached += Exponential.of(candidates.logit(i) - best) / sum;
             if (reached >= sampling.topP()) {
                 candidates.keepFirst(i + 1);
-                return;
+                return UnseenTokens.NONE;
             }
         }
+        return unseen.upTo((sampling.topP() - reached) * sum);
     }
 
     private void excludeTop(TokenCandidates candidates, int position, Draw purpose) {
@@ -370,7 +428,7 @@ public final class Sampler {
             kept++;
         }
         candidates.keepFirst(kept);
-        int place = draw(candidates, position, token);
+        int place = draw(candidates, UnseenTokens.NONE, position, token);
         double probability =
                 Exponential.of((candidates.logitOf(place) - best) / temperature) / sum(candidates, temperature);
         double observed = -log2(probability);
@@ -386,21 +444,20 @@ public final class Sampler {
         return StrictMath.log(value) / StrictMath.log(2);
     }
 
-    /** The place of the token that is drawn. */
-    private int draw(TokenCandidates candidates, int position, Draw purpose) {
+    /** The place of the token that is drawn; -1 if it is among the unseen. */
+    private int draw(TokenCandidates candidates, UnseenTokens unseen, int position, Draw purpose) {
         double temperature = sampling.temperature();
         double best = candidates.logit(0);
-        double left = uniform(sampling.seed(), position, purpose.ordinal()) * sum(candidates, temperature);
-        int place = 0;
-        while (place < candidates.count() - 1) {
+        double beyond = unseen.massAt(temperature);
+        double left = uniform(sampling.seed(), position, purpose.ordinal()) * (sum(candidates, temperature) + beyond);
+        for (int place = 0; place < candidates.count(); place++) {
             double weight = Exponential.of((candidates.logit(place) - best) / temperature);
             if (left < weight) {
-                break;
+                return place;
             }
             left -= weight;
-            place++;
         }
-        return place;
+        return beyond == 0 ? candidates.count() - 1 : -1;
     }
 
     private static double sum(TokenCandidates candidates, double temperature) {
@@ -414,17 +471,17 @@ public final class Sampler {
 
     // ------------------------------------------------------------------------------------- what the model says
 
-    private List<TokenLogprob> top(LogitBlockMaxima row, int best, double logSum) {
-        if (sampling.logprobs() == 0) {
-            return List.of();
-        }
+    private SampledToken weighed(Choice choice, LogitBlockMaxima row) {
+        int best = row.best();
+        double logSum = row.logSum(row.logits[best]);
         var candidates = row.likeliest(sampling.logprobs());
         List<TokenLogprob> top = new ArrayList<>();
         for (int i = 0; i < Math.min(sampling.logprobs(), candidates.count()); i++) {
             double logprob = (double) candidates.logit(i) - row.logits[best] - logSum;
             top.add(new TokenLogprob(candidates.id(i), (float) logprob));
         }
-        return top;
+        double logprob = (double) row.logits[choice.id()] - row.logits[best] - logSum;
+        return new SampledToken(choice.id(), (float) logprob, top, choice.next());
     }
 
     // -------------------------------------------------------------------------------------------------- chance

@@ -1,33 +1,31 @@
 package shoal.bridge.kernel.ggml;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
-import java.lang.foreign.MemorySegment;
+import java.lang.foreign.Arena;
 import java.util.ArrayList;
-import java.util.EnumMap;
 import java.util.List;
-import java.util.Map;
-import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CacheType;
+import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomSource;
-import shoal.bridge.make.Recipe;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.ModelConfig;
 import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.arch.Architectures;
-import shoal.codec.base.LayerRange;
+import shoal.bridge.prefix.KvPageCopyEndpoints;
+import shoal.bridge.prefix.SharedStage;
 import shoal.codec.gguf.TensorInfo;
 
 /**
@@ -39,96 +37,8 @@ import shoal.codec.gguf.TensorInfo;
 public class DeviceWorkTest {
     private static final int PROMPT = 1_024;
     private static final int SYSTEM_PROMPT = 512;
-
-    /** A tiny model with a long context, and the calls that reach its device. */
-    private static final class Rig implements AutoCloseable {
-        final Map<Fn, Integer> calls = new EnumMap<>(Fn.class);
-        final Recipe recipe;
-        final RandomSource model;
-        final GgmlKernels kernels;
-        final Stage stage;
-        long bytesUp;
-        long bytesDown;
-        long mostCells;
-        int wideProducts;
-
-        Rig(GgmlBuilds build, String name, FileType type, CacheType cache, long memoryBytes) {
-            Recipe tiny = Recipe.of(name);
-            recipe = new Recipe(
-                    name,
-                    tiny.family(),
-                    tiny.layers(),
-                    tiny.hidden(),
-                    tiny.heads(),
-                    tiny.kvHeads(),
-                    tiny.headSize(),
-                    tiny.feedForward(),
-                    tiny.vocabulary(),
-                    131_072,
-                    tiny.ropeBase(),
-                    tiny.experts(),
-                    tiny.expertsUsed(),
-                    tiny.sharedFeedForward(),
-                    tiny.tied());
-            model = new RandomSource(recipe, type, 1);
-            kernels = build.open(memoryBytes);
-            stage = Architectures.open(
-                    model,
-                    new LayerRange(0, recipe.layers() - 1),
-                    new StageSettings(kernels, ModelConfig.MAX_CONTEXT, cache));
-        }
-
-        Rig(String name) {
-            this(GgmlBuilds.TWIN, name, FileType.F16, CacheType.F16, Long.MAX_VALUE);
-        }
-
-        /** Counts anew from here on. */
-        void watch() {
-            calls.clear();
-            bytesUp = bytesDown = mostCells = wideProducts = 0;
-            kernels.call((device, _) -> device.ggml.observer = this::hear);
-        }
-
-        private void hear(Fn function, Object[] arguments) {
-            calls.merge(function, 1, Integer::sum);
-            switch (function) {
-                case BACKEND_TENSOR_SET -> bytesUp += (long) arguments[3];
-                case BACKEND_TENSOR_GET -> bytesDown += (long) arguments[3];
-                case FLASH_ATTN_EXT -> mostCells = Math.max(mostCells, ((Tensor) arguments[2]).size(1));
-                case PREC_SET_ACC -> wideProducts += ((Tensor) arguments[0]).isMadeBy(Fn.FLASH_ATTN_EXT) ? 0 : 1;
-                default -> {}
-            }
-        }
-
-        int count(Fn function) {
-            return calls.getOrDefault(function, 0);
-        }
-
-        float[] read(SequenceMemory sequence, int tokens) {
-            float[] logits = new float[stage.outputWidth()];
-            int[] ids = new SplittableRandom(sequence.length())
-                    .ints(tokens, 0, recipe.vocabulary())
-                    .toArray();
-            stage.run(
-                    Batch.ofTokens(sequence, sequence.length(), ids, Batch.Wanted.LAST), MemorySegment.ofArray(logits));
-            return logits;
-        }
-
-        /** Takes the pages of so many tokens without computing them. */
-        SequenceMemory skip(SequenceMemory sequence, int tokens) {
-            ((GgmlSequence) sequence).beginWrite(new StageBatch.Slice(sequence, sequence.length(), tokens));
-            ((GgmlSequence) sequence).endWrite();
-            return sequence;
-        }
-
-        @Override
-        public void close() {
-            kernels.call((device, _) -> device.ggml.observer = null);
-            stage.close();
-            kernels.close();
-            model.close();
-        }
-    }
+    private static final int USERS = 32;
+    private static final int PICKS = 41;
 
     /** @param others conversations of 7,000 tokens with the same system prompt */
     @ParameterizedTest
@@ -139,7 +49,8 @@ public class DeviceWorkTest {
     })
     void aPromptAndItsAnswerCostWhatTheyCostLlamaCpp(String name, int depth, int others) {
         boolean overflows = name.contains("moe");
-        try (var rig = new Rig(GgmlBuilds.TWIN, name, FileType.F16, CacheType.F16, overflows ? 1 : Long.MAX_VALUE)) {
+        try (var rig =
+                new WatchedStage(GgmlBuilds.TWIN, name, FileType.F16, CacheType.F16, overflows ? 1 : Long.MAX_VALUE)) {
             assertEquals(overflows, rig.stage.placement().startsWith("the experts of"));
             SequenceMemory system = rig.stage.openSequence();
             rig.read(system, SYSTEM_PROMPT);
@@ -152,23 +63,20 @@ public class DeviceWorkTest {
 
             rig.watch();
             rig.read(sequence, PROMPT);
-            int moves = others == 0 ? 0 : 1;
-            assertEquals(2 + moves, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE));
-            assertEquals(2 + moves, rig.count(Fn.BACKEND_SCHED_ALLOC_GRAPH));
-            assertEquals(moves, rig.count(Fn.BACKEND_SCHED_NEW));
+            assertEquals(2, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE_ASYNC));
+            assertEquals(2, rig.count(Fn.BACKEND_SCHED_ALLOC_GRAPH));
+            assertEquals(0, rig.count(Fn.BACKEND_SCHED_NEW));
             assertTrue(rig.mostCells <= ownCells, rig.mostCells + " cells");
-            // A family that can see also gets a row for pictures, so that text and pictures share one pass.
-            long rowBytes =
-                    Float.BYTES * (rig.recipe.hidden() + rig.stage.pictureWidth()) + 64 + Short.BYTES * ownCells;
+            long rowBytes = Float.BYTES * rig.recipe.hidden() + 64 + Short.BYTES * ownCells;
             assertTrue(rig.bytesUp <= PROMPT * rowBytes, rig.bytesUp + " bytes");
             assertEquals(logitBytes, rig.bytesDown);
 
             rig.read(sequence, 1);
+            rig.read(sequence, 1);
             rig.watch();
             IntStream.range(0, 64).forEach(_ -> rig.read(sequence, 1));
-            assertEquals(64 + 4 * moves, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE));
-            assertTrue(
-                    rig.count(Fn.BACKEND_SCHED_ALLOC_GRAPH) <= 1 + 4 * moves && rig.count(Fn.BACKEND_SCHED_NEW) <= 1);
+            assertEquals(64, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE_ASYNC));
+            assertTrue(rig.count(Fn.BACKEND_SCHED_ALLOC_GRAPH) <= 1 && rig.count(Fn.BACKEND_SCHED_NEW) <= 1);
             assertTrue(rig.mostCells <= ownCells, rig.mostCells + " cells");
             assertEquals(64 * logitBytes, rig.bytesDown);
             rig.kernels.requireNoFailure();
@@ -176,8 +84,122 @@ public class DeviceWorkTest {
     }
 
     @Test
+    void aPrefixIsSavedBesideTheStepsAndTakesNoneOfTheirTurns() {
+        try (var rig = new WatchedStage("qwen35-tiny");
+                Arena arena = Arena.ofShared()) {
+            SequenceMemory saved = rig.stage.openSequence();
+            rig.read(saved, PROMPT);
+            var expected = KeyValuePages.allocate(saved.shape(), PROMPT, arena);
+            saved.copyTo(expected);
+            KvPageCopyEndpoints.Reader reader = KvPageCopyEndpoints.reader(
+                    new SharedStage() {
+                        @Override
+                        public Stage stage() {
+                            return rig.stage;
+                        }
+
+                        @Override
+                        public <T> T inTurn(Supplier<T> work) {
+                            return fail("the steps would wait");
+                        }
+                    },
+                    saved);
+            // They make the cache grow and its pages move.
+            List<SequenceMemory> crowd =
+                    Stream.generate(rig.stage::openSequence).limit(USERS).toList();
+            var steps = CompletableFuture.runAsync(() -> IntStream.range(0, 64).forEach(_ -> rig.step(crowd, 0, 0)));
+            var found = KeyValuePages.allocate(saved.shape(), PROMPT, arena);
+            try {
+                do {
+                    assertDoesNotThrow(() -> reader.read(found));
+                    assertEquals(-1, expected.sealed().mismatch(found.sealed()));
+                } while (!steps.isDone());
+            } finally {
+                steps.join();
+            }
+        }
+    }
+
+    /** llama-server with a slot for each user passes over the longest conversation for each, and sends a mask of that size. */
+    @ParameterizedTest
+    @CsvSource({"qwen3-tiny, 100", "qwen3-tiny, 2000", "qwen35-tiny, 100", "qwen35-tiny, 2000", "nemotron_h-tiny, 100"})
+    void aCrowdCostsWhatItCostsLlamaServer(String name, int depth) {
+        try (var rig = new WatchedStage(name)) {
+            List<SequenceMemory> crowd = new ArrayList<>();
+            for (int user = 0; user < USERS; user++) {
+                crowd.add(rig.skip(rig.stage.openSequence(), depth));
+                rig.skip(rig.stage.openSequence(), 500); // An idle conversation.
+            }
+            int steps = 24;
+            int cells = Pass.rounded(depth + steps);
+            rig.watch();
+            rig.step(crowd, 0, PICKS);
+            assertEquals(rig.count(Fn.FLASH_ATTN_EXT_ROWS) * (long) USERS * cells, rig.scores);
+            assertEquals(0, rig.count(Fn.FLASH_ATTN_EXT));
+            rig.step(crowd, 0, PICKS);
+            rig.step(crowd, 0, PICKS);
+
+            rig.watch();
+            IntStream.range(3, steps).forEach(_ -> rig.step(crowd, 0, PICKS));
+            long tokens = (steps - 3L) * USERS;
+            assertEquals(steps - 3, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE_ASYNC));
+            assertEquals(0, rig.count(Fn.BACKEND_SCHED_ALLOC_GRAPH), "graphs have changed");
+            assertEquals(0, rig.count(Fn.BACKEND_TENSOR_COPY), "states have moved");
+            assertTrue(
+                    rig.bytesUp <= 1.2 * tokens * (Float.BYTES * rig.recipe.hidden() + Short.BYTES * cells),
+                    rig.bytesUp + " up");
+            assertTrue(rig.bytesDown <= tokens * 3 * Float.BYTES * PICKS, rig.bytesDown + " down");
+            rig.kernels.requireNoFailure();
+        }
+    }
+
+    /** ggml waits for the device before it lays a graph out anew. */
+    @Test
+    void thePassesOfAPromptShareOneLayout() {
+        try (var rig = new WatchedStage("qwen3-tiny")) {
+            rig.watch();
+            rig.read(rig.stage.openSequence(), 4 * Passes.USUAL_TOKENS);
+            assertEquals(4, rig.count(Fn.BACKEND_SCHED_ALLOC_GRAPH));
+            assertEquals(1, rig.count(Fn.BACKEND_SCHED_RESERVE), "only the pass with the logits differs");
+        }
+    }
+
+    @Test
+    void shortAnswersDoNotPassOverALongOne() {
+        try (var rig = new WatchedStage("qwen3-tiny")) {
+            List<SequenceMemory> crowd = new ArrayList<>();
+            for (int user = 0; user < USERS; user++) {
+                crowd.add(rig.skip(rig.stage.openSequence(), user == 7 ? 20_000 : 200));
+            }
+            rig.watch();
+            rig.step(crowd, 0, PICKS);
+            assertEquals(rig.recipe.layers() * ((USERS - 1L) * Pass.CELL_STEP + Pass.rounded(20_001)), rig.scores);
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"qwen35-tiny, GATED_DELTA_NET", "nemotron_h-tiny, SSM_SCAN"})
+    void aRecurrenceTakesACrowdAndItsDraftsInOneNode(String name, Fn recurrence) {
+        try (var rig = new WatchedStage(name)) {
+            long layers = ((GgmlStage) rig.stage.compiled())
+                    .program.body().stream()
+                            .filter(CacheOp.Recurrence.class::isInstance)
+                            .count();
+            List<SequenceMemory> crowd =
+                    Stream.generate(rig.stage::openSequence).limit(16).toList();
+            for (int drafted : new int[] {0, 3}) {
+                rig.watch();
+                rig.step(crowd, drafted, PICKS);
+                assertEquals(1, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE_ASYNC));
+                assertEquals(layers, rig.count(recurrence));
+                assertEquals(layers, rig.count(Fn.SSM_CONV));
+            }
+        }
+    }
+
+    @Test
     void aGrowingCacheStaysOnTheDevice() {
-        try (var rig = new Rig("qwen35-tiny");
+        try (var rig = new WatchedStage("qwen35-tiny");
                 SequenceMemory sequence = rig.stage.openSequence()) {
             rig.watch();
             IntStream.range(0, 8).forEach(_ -> rig.read(sequence, 500));
@@ -192,7 +214,7 @@ public class DeviceWorkTest {
     @ParameterizedTest
     @ValueSource(strings = {"qwen3-tiny", "qwen35-tiny", "glm4moe-tiny"})
     void onlyAFamilyThatOverflowsGetsWideSums(String name) {
-        try (var rig = new Rig(name)) {
+        try (var rig = new WatchedStage(name)) {
             rig.watch();
             rig.read(rig.stage.openSequence(), 40);
             List<String> wide = rig.model.header().tensors().stream()
@@ -208,7 +230,7 @@ public class DeviceWorkTest {
     @ParameterizedTest
     @ValueSource(strings = {"qwen3-tiny", "gpt-oss-tiny", "deepseek4-tiny"})
     void aLongLaunchIsCutOnlyInItsAttention(String name) {
-        try (var rig = new Rig(name)) {
+        try (var rig = new WatchedStage(name)) {
             rig.watch();
             float[] whole = rig.read(rig.stage.openSequence(), 100);
             int nodes = rig.count(Fn.FLASH_ATTN_EXT);
@@ -217,7 +239,7 @@ public class DeviceWorkTest {
             rig.read(rig.stage.openSequence(), 40); // The first graph makes way.
             rig.watch();
             assertClose(whole, rig.read(rig.stage.openSequence(), 100));
-            assertEquals(1, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE));
+            assertEquals(1, rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE_ASYNC));
             assertTrue(rig.count(Fn.FLASH_ATTN_EXT) >= 2 * nodes, rig.calls::toString);
         }
     }
@@ -230,15 +252,17 @@ public class DeviceWorkTest {
         "TWIN, qwen35-tiny, F16",
         "TWIN, deepseek2-tiny, F16",
         "TWIN, deepseek4-tiny, F16",
-        "OLDEST, qwen3-tiny, F16"
+        "OLDEST, qwen3-tiny, F16",
+        "OLDEST, llama-tiny, Q8_0",
+        "OLDEST, gemma3-tiny, F32"
     })
-    void pagesKeepTheirValuesWhenTheyMove(GgmlBuilds build, String name, CacheType cache) {
+    void conversationsTakeTurnsBesideAnIdleOne(GgmlBuilds build, String name, CacheType cache) {
         takeTurns(build, name, cache, 40);
     }
 
     /** Two conversations take turns on both sides of a third, and give what each gives alone. @param step the tokens of a batch */
     public static void takeTurns(GgmlBuilds build, String name, CacheType cache, int step) {
-        try (var rig = new Rig(build, name, FileType.F32, cache, Long.MAX_VALUE)) {
+        try (var rig = new WatchedStage(build, name, FileType.F32, cache, Long.MAX_VALUE)) {
             List<float[]> alone = new ArrayList<>();
             int steps = 2 * PageLayout.IDLE_BATCHES;
             try (SequenceMemory sequence = rig.stage.openSequence()) {
@@ -253,14 +277,20 @@ public class DeviceWorkTest {
                 }
                 rig.skip(rig.stage.openSequence(), 2_000);
             }
-            assertTrue(rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE) > 4 * steps, "no page has moved");
+            // Whether Vulkan takes them depends on the version that Debian has.
+            if (build != GgmlBuilds.VULKAN) {
+                assertEquals(
+                        build == GgmlBuilds.OLDEST,
+                        rig.count(Fn.BACKEND_SCHED_GRAPH_COMPUTE_ASYNC) > 4 * steps,
+                        "pages move only where ggml takes no lists of cells");
+            }
             rig.kernels.requireNoFailure();
         }
     }
 
     /** The cache's tensors stay within lavapipe's 128 MiB, and go to the host if a caller takes more positions all the same. */
     public static void outgrowLargestTensor() {
-        try (var rig = new Rig(GgmlBuilds.VULKAN, "qwen3-tiny", FileType.F32, CacheType.F16, Long.MAX_VALUE)) {
+        try (var rig = new WatchedStage(GgmlBuilds.VULKAN, "qwen3-tiny", FileType.F32, CacheType.F16, Long.MAX_VALUE)) {
             float[] alone = rig.read(rig.stage.openSequence(), 1);
             long fitting = (128 << 20) / (Short.BYTES * rig.recipe.kvHeads() * rig.recipe.headSize());
             long most = rig.stage.compiled().mostPositions();

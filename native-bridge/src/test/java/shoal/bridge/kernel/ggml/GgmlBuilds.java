@@ -2,10 +2,14 @@ package shoal.bridge.kernel.ggml;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.io.IOException;
+import java.io.StringReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
+import java.util.stream.Collectors;
 
 /** The builds of ggml that .ci/install.sh installs. A test is skipped where its build is missing. */
 public enum GgmlBuilds {
@@ -18,7 +22,6 @@ public enum GgmlBuilds {
 
     private static final Path CACHE = Path.of(
             System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"), "shoal-ci");
-    private static final Path LAVAPIPE = CACHE.resolve("lavapipe-26.2.3");
 
     private final String folder;
     private final String backend;
@@ -28,31 +31,17 @@ public enum GgmlBuilds {
         this.backend = backend;
     }
 
-    public static Map<String, String> lavapipe() {
-        assumeTrue(Files.isDirectory(LAVAPIPE), "lavapipe is missing; .ci/install.sh lavapipe installs it");
-        return Map.of(
-                "LD_LIBRARY_PATH",
-                LAVAPIPE + "/lib",
-                "VK_DRIVER_FILES",
-                LAVAPIPE + "/share/vulkan/icd.d/lvp_icd.x86_64.json",
-                "VK_LAYER_PATH",
-                LAVAPIPE + "/share/vulkan/explicit_layer.d",
-                "VK_INSTANCE_LAYERS",
-                "VK_LAYER_KHRONOS_validation",
-                "VK_LAYER_REPORT_FLAGS",
-                "info,error",
-                "GGML_VK_VISIBLE_DEVICES",
-                "0",
-                // ggml's own tests on lavapipe turn F16 and cooperative matrices off too. With them, batches come out
-                // wrong.
-                "GGML_VK_DISABLE_F16",
-                "1",
-                "GGML_VK_DISABLE_COOPMAT",
-                "1",
-                "GGML_VK_DISABLE_COOPMAT2",
-                "1",
-                "GGML_VK_DISABLE_COOPMAT2_DECODE_VECTOR",
-                "1");
+    public static Map<String, String> lavapipe() throws IOException {
+        var variables = new Properties();
+        variables.load(new StringReader(
+                Files.readString(Path.of(System.getProperty("shoal.repository"), ".ci/lavapipe.properties"))));
+        Map<String, String> environment = variables.stringPropertyNames().stream()
+                .collect(Collectors.toMap(
+                        name -> name, name -> variables.getProperty(name).replace("CACHE", CACHE.toString())));
+        assumeTrue(
+                Files.exists(Path.of(environment.get("VK_DRIVER_FILES"))),
+                "lavapipe is missing; .ci/install.sh lavapipe installs it");
+        return environment;
     }
 
     public GgmlKernels open(long limitBytes) {

@@ -11,9 +11,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.SharedData;
+import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.StageBatch;
+import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
@@ -101,7 +103,11 @@ class GgmlStageTest {
             decode(stage, 20);
             GgmlStage.Counts counts = ((GgmlStage) stage.compiled()).counts();
             assertTrue(counts.nodes() <= 1.1 * rival, counts::toString);
-            assertEquals(1, counts.graphs());
+            // Only the first step fetches a state from elsewhere.
+            StageProgram program = ((GgmlStage) stage.compiled()).program;
+            boolean updatesInPlace =
+                    program.cache().blockBytes(CachePart.Pool.STATES) > 0 && !new PassShapes(program).lowersEachRun;
+            assertEquals(updatesInPlace ? 2 : 1, counts.graphs());
         }
     }
 
@@ -122,7 +128,7 @@ class GgmlStageTest {
                     * stage.config().heads()
                     * stage.config().headSize();
             List<Pass> passes = new Passes(((GgmlStage) stage.compiled()).program, 40 * product)
-                    .of(batch, Pass.begin(batch, false), _ -> false, Passes.USUAL_TOKENS);
+                    .of(batch, Pass.begin(batch, false), _ -> false, Passes.USUAL_TOKENS, true);
             assertEquals(
                     List.of(32, 32, 6),
                     passes.stream().map(pass -> pass.tokens().size()).toList());

@@ -212,6 +212,10 @@ class GgmlModelsTest {
                 .orElseThrow();
     }
 
+    static void assertClose(float[] expected, float[] found) {
+        assertClose(expected, found, TOLERANCE);
+    }
+
     private static void assertClose(float[] expected, float[] found, double tolerance) {
         assertEquals(expected.length, found.length);
         double error = IntStream.range(0, found.length)

@@ -16,6 +16,7 @@ import shoal.bridge.SharedData;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.ggml.CrowdedStageTest;
 import shoal.bridge.kernel.ggml.DeviceSharesTest;
 import shoal.bridge.kernel.ggml.DeviceWorkTest;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
@@ -78,6 +79,7 @@ class GgmlVulkanTest {
         whatDoesNotFitRunsOnTheCpu();
         DeviceSharesTest.takeTurns(GgmlBuilds.VULKAN, "arch/qwen3", 5e-2f);
         DeviceWorkTest.takeTurns(GgmlBuilds.VULKAN, "qwen3-tiny", CacheType.F16, 4);
+        CrowdedStageTest.play(GgmlBuilds.VULKAN, "qwen35-tiny", 3, 25);
         DeviceWorkTest.outgrowLargestTensor();
         DevicePicturesTest.givesTheReferences(GgmlBuilds.VULKAN);
         assertArrayEquals(logits(false), logits(true));

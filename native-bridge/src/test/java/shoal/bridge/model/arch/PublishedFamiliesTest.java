@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -16,6 +17,8 @@ import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
+import shoal.bridge.kernel.ggml.GgmlBuilds;
+import shoal.bridge.kernel.ggml.GgmlKernels;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.EmbeddingChain;
 import shoal.bridge.model.ModelFile;
@@ -86,6 +89,36 @@ public class PublishedFamiliesTest {
                 Kernels device = EmbeddingChain.kernels("opencl")) {
             JsonNode results = Publishers.results(name);
             assertArrayEquals(result(file, results), result(file, results, device), 5e-3f);
+        }
+    }
+
+    /** A fork and its parent also go on side by side, token by token. */
+    @ParameterizedTest
+    @MethodSource("names")
+    void ggmlComputesIt(String name) throws IOException {
+        try (ModelFile file = ModelFile.open(Publishers.gguf(name));
+                GgmlKernels device = GgmlBuilds.TWIN.open(Long.MAX_VALUE)) {
+            JsonNode results = Publishers.results(name);
+            float[] expected = result(file, results);
+            GgmlModelsTest.assertClose(expected, result(file, results, device));
+            if (!results.has("embedding")) {
+                int[] prompt = SharedData.ints(results.get("prompt_tokens"));
+                int at = prompt.length - 2;
+                try (var chain = new Chain(
+                        file, StageSettings.of(device, results.get("context").asInt(), CacheFormat.F32))) {
+                    List<SequenceMemory> first = chain.open();
+                    chain.run(Batch.Wanted.NONE, new Chain.Part(first, 0, Arrays.copyOf(prompt, at)));
+                    List<SequenceMemory> fork = chain.fork(first, at);
+                    float[] both = {};
+                    for (; at < prompt.length; at++) {
+                        int[] next = {prompt[at]};
+                        both = chain.run(
+                                Batch.Wanted.LAST, new Chain.Part(first, at, next), new Chain.Part(fork, at, next));
+                    }
+                    GgmlModelsTest.assertClose(expected, Arrays.copyOfRange(both, expected.length, both.length));
+                }
+            }
+            device.requireNoFailure();
         }
     }
 

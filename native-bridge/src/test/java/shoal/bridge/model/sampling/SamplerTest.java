@@ -31,7 +31,7 @@ class SamplerTest {
 
     @Test
     void greedyTakesTheFirstOfTheBest() {
-        SampledToken token = Sampler.of(Sampling.GREEDY).sample(LOGITS, 0, NONE, SamplingState.START);
+        SampledToken token = Sampler.of(Sampling.GREEDY.withLogprobs(1)).sample(LOGITS, 0, NONE, SamplingState.START);
         assertEquals(1, token.id());
         double sum = 0;
         for (float logit : LOGITS) {

@@ -4,13 +4,17 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
+import java.lang.management.ManagementFactory;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.cpu.Throttle;
+import shoal.bridge.kernel.ExpendableThread;
 import shoal.codec.command.CommandException;
 
 /**
@@ -26,14 +30,24 @@ final class ComputeThread implements AutoCloseable {
 
     private final Vertx vertx;
     private final ConcurrentLinkedDeque<Runnable> waiting = new ConcurrentLinkedDeque<>();
-    private final Thread thread;
+    private volatile Thread thread;
+    private final AtomicLong tasks = new AtomicLong();
     private volatile boolean asleep;
     private volatile boolean closed;
     private @Nullable BooleanSupplier filler;
 
     ComputeThread(Vertx vertx) {
         this.vertx = vertx;
-        thread = Thread.ofPlatform().daemon().name("compute").start(this::work);
+        thread = create();
+        thread.start();
+    }
+
+    private Thread create() {
+        return Thread.ofPlatform()
+                .daemon()
+                .name("compute")
+                .stackSize(ExpendableThread.STACK_BYTES)
+                .unstarted(this::work);
     }
 
     /** Does it when all that was handed over before is done; a task may not throw. For any thread. */
@@ -60,28 +74,49 @@ final class ComputeThread implements AutoCloseable {
 
     /** As {@link #execute}; the future completes on the caller's context. */
     <T> Future<T> run(Callable<T> task) {
-        return run(task, this::execute);
+        return run(task, (work, _) -> execute(work));
     }
 
     /** As {@link #executeNext}; the future completes on the caller's context. */
     <T> Future<T> runNext(Callable<T> task) {
-        return run(task, this::executeNext);
+        return run(task, (work, _) -> executeNext(work));
     }
 
-    private <T> Future<T> run(Callable<T> task, Executor queue) {
+    /** As {@link #run}, for a task that may call a device's driver. If that never returns, the task fails and a new thread goes on. */
+    <T> Future<T> runOnDevice(Callable<T> task) {
+        return run(task, (work, fail) -> execute(expendable(work, fail)));
+    }
+
+    /** As {@link #executeNext}, for such a task. */
+    void executeNextOnDevice(Runnable task, Consumer<Throwable> fail) {
+        executeNext(expendable(task, fail));
+    }
+
+    private Runnable expendable(Runnable work, Consumer<Throwable> fail) {
+        return () -> ExpendableThread.run(work, failure -> {
+            fail.accept(failure);
+            thread = create();
+            thread.start();
+        });
+    }
+
+    private <T> Future<T> run(Callable<T> task, BiConsumer<Runnable, Consumer<Throwable>> queue) {
         if (closed) {
             return Future.failedFuture(CommandException.notLoaded());
         }
         Context caller = vertx.getOrCreateContext();
         Promise<T> done = Promise.promise();
-        queue.execute(() -> {
-            try {
-                T result = task.call();
-                caller.runOnContext(_ -> done.complete(result));
-            } catch (Throwable failure) {
-                caller.runOnContext(_ -> done.fail(failure));
-            }
-        });
+        Consumer<Throwable> fail = failure -> caller.runOnContext(_ -> done.fail(failure));
+        queue.accept(
+                () -> {
+                    try {
+                        T result = task.call();
+                        caller.runOnContext(_ -> done.complete(result));
+                    } catch (Throwable failure) {
+                        fail.accept(failure);
+                    }
+                },
+                fail);
         return done.future();
     }
 
@@ -98,6 +133,7 @@ final class ComputeThread implements AutoCloseable {
             Runnable task = waiting.poll();
             if (task != null) {
                 task.run();
+                tasks.incrementAndGet();
                 Throttle.rest(0);
             } else if (closed && waiting.isEmpty()) { // The last task may have come since the poll.
                 return;
@@ -132,6 +168,15 @@ final class ComputeThread implements AutoCloseable {
         } finally {
             asleep = false;
         }
+    }
+
+    /** How many tasks it has done. */
+    long tasks() {
+        return tasks.get();
+    }
+
+    long processorNanos() {
+        return ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.threadId());
     }
 
     boolean isIdle() {

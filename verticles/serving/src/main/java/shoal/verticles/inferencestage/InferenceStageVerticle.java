@@ -5,7 +5,6 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -134,13 +133,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     public Future<?> start() {
         compute = new ComputeThread(vertx);
         slices = new IdleSpeedSampler(vertx, compute, host, bus);
-        Future<Thread> computing = compute.run(Thread::currentThread);
-        reports = new StageProgressReporter(
-                vertx,
-                () -> computing.succeeded()
-                        ? ManagementFactory.getThreadMXBean()
-                                .getThreadCpuTime(computing.result().threadId())
-                        : 0);
+        reports = new StageProgressReporter(vertx, compute::processorNanos);
         endpoint.onStream(StreamKind.STAGE, this::serve);
         endpoint.onPeerLost(this::dropSessionsOf);
         bus.answerLocally(
@@ -692,14 +685,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                                 member.task(), batch, member.stage().run(member.task(), batch)));
             case Frame.Replay(BatchHead head) ->
                 work(head, head.stage(), done, member -> member.stage().replay(member.task(), head));
-            case Frame.OpenSequence open ->
-                learn(open.pipeline(), open.epoch(), open.stage(), open.session(), member -> {
-                    if (!member.stage().stage().isLast()) {
-                        return open.next();
-                    }
-                    member.stage().open(open);
-                    return null;
-                });
+            case Frame.OpenSequence open -> open(open);
             case Frame.SequenceTokens tokens ->
                 learn(tokens.pipeline(), tokens.epoch(), tokens.stage(), tokens.session(), member -> {
                     if (!member.stage().stage().isLast()) {
@@ -772,14 +758,15 @@ public final class InferenceStageVerticle extends VerticleBase {
     private <T> Future<T> compute(Member member, Callable<T> task) {
         slices.workBegins();
         StageProgressReporter.Work work = reports.begin(member.task(), member.coordinator());
-        return compute.run(() -> {
-                    host.requireSound(member.stage().stage());
-                    return task.call();
-                })
-                .andThen(_ -> {
-                    work.end();
-                    slices.workEnds();
-                });
+        Stage stage = member.stage().stage();
+        Callable<T> checked = () -> {
+            host.requireSound(stage);
+            return task.call();
+        };
+        return (stage.compiled().callsDriver() ? compute.runOnDevice(checked) : compute.run(checked)).andThen(_ -> {
+            work.end();
+            slices.workEnds();
+        });
     }
 
     private void work(BatchHead head, int stage, Runnable done, Task task) {
@@ -790,7 +777,11 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
         Callable<@Nullable Frame> step = () -> {
             compute.whileIdle(() -> !host.hasDraftModel() && member.stage().computeAhead());
-            return task.run(member);
+            Frame made = task.run(member);
+            if (!host.hasDraftModel()) {
+                queueAhead(member);
+            }
+            return made;
         };
         compute(member, step).onComplete(result -> {
             done.run();
@@ -806,6 +797,17 @@ public final class InferenceStageVerticle extends VerticleBase {
                 tellFailure(member, head.number(), all, result.cause());
             }
         });
+    }
+
+    /** A step that is prepared starts before the last one's tokens are told. One that may need a new graph does not hold them up. */
+    private void queueAhead(Member member) {
+        if (member.stage().isPrepared()) {
+            member.stage().queueAhead();
+        } else if (member.stage().stage().compiled().queues()) {
+            compute.executeNextOnDevice(
+                    member.stage()::queueAhead,
+                    failure -> context.runOnContext(_ -> tellFailure(member, 0, List.of(), failure)));
+        }
     }
 
     private void embed(Frame.Embed texts, Runnable done) {
@@ -830,6 +832,21 @@ public final class InferenceStageVerticle extends VerticleBase {
                         new Frame.EmbedFailed(
                                 head.pipeline(), head.epoch(), head.number(), codeOf(failure), bounded(failure)));
             }
+        });
+    }
+
+    private void open(Frame.OpenSequence open) {
+        if (!(member(open.pipeline(), open.epoch(), open.stage()) instanceof Member known)) {
+            return;
+        }
+        Runnable heard = known.stage().announce();
+        learn(open.pipeline(), open.epoch(), open.stage(), open.session(), member -> {
+            heard.run();
+            if (!member.stage().stage().isLast()) {
+                return open.next();
+            }
+            member.stage().open(open);
+            return null;
         });
     }
 

@@ -1,15 +1,16 @@
 package shoal.verticles.inferencestage;
 
-import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.DraftBlock;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.sampling.Sampler;
+import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
@@ -34,16 +35,24 @@ final class MtpDrafting {
         samplers.put(open.session(), DraftBlock.samplerLike(open.sampling()));
     }
 
-    /** Runs a batch through the stage and shows the block its final states. */
-    void run(Stage stage, BatchHead head, Batch batch, MemorySegment output) {
-        stage.run(block.observing(batch), output);
-        int row = 0;
-        for (Slice slice : head.slices()) {
+    /** The batch, changed so that it gives the final states that the block needs. */
+    Batch observing(Batch batch) {
+        boolean mayGuessSoon = batch.wantedCount() > 0 && batch.slices().size() <= Scheduler.MOST_GUESSED_SEQUENCES;
+        return block.readsAll() || mayGuessSoon ? block.observing(batch) : batch;
+    }
+
+    /** Shows the block the final states of such a batch. @param order gives the batch's slice for each of the head's */
+    void follow(BatchHead head, Batch batch, IntUnaryOperator order) {
+        int[] firstRows = new int[batch.slices().size()];
+        for (int i = 1; i < firstRows.length; i++) {
+            firstRows[i] = firstRows[i - 1] + batch.slices().get(i - 1).tokenCount();
+        }
+        for (int i = 0; batch.finalStates() != null && i < head.slices().size(); i++) {
+            Slice slice = head.slices().get(i);
             DraftBlock.Text parent = slice.parent() == 0 ? null : texts.get(slice.parent());
             texts.computeIfAbsent(
                             slice.session(), _ -> parent == null ? block.open() : parent.fork(slice.firstPosition()))
-                    .follow(slice.firstPosition(), slice.tokenCount(), row);
-            row += slice.tokenCount();
+                    .follow(slice.firstPosition(), slice.tokenCount(), firstRows[order.applyAsInt(i)]);
         }
     }
 

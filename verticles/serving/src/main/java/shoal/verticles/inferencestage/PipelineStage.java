@@ -2,15 +2,17 @@ package shoal.verticles.inferencestage;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.IntUnaryOperator;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +20,6 @@ import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.generate.Snapshots;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.text.Tokenizer;
@@ -35,7 +36,7 @@ import shoal.codec.wire.Slice;
 
 /**
  * One stage of one pipeline, and all that it holds of sequences: keys and values, how to sample, and what it has sent. Owns the
- * sequences' memory; to be closed before the stage. On the computing thread alone, but for {@link #rows}, which is for any thread.
+ * sequences' memory; to be closed before the stage. On the computing thread alone, but for {@link #rows} and {@link #announce}, which are for any thread.
  */
 final class PipelineStage implements AutoCloseable {
     private static final int MAX_SEQUENCES = 4096;
@@ -48,9 +49,6 @@ final class PipelineStage implements AutoCloseable {
 
     /** Where attention still costs little beside the weights. */
     private static final int EARLY_POSITIONS = 256;
-
-    private static final ValueLayout.OfFloat FLOAT =
-            ValueLayout.JAVA_FLOAT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
     private final Stage stage;
     private final Supplier<Tokenizer> tokenizer;
@@ -68,6 +66,13 @@ final class PipelineStage implements AutoCloseable {
     private final EagerDecodeStep early;
     private final Map<Long, SequenceMemory> sequences = new HashMap<>();
     private final Map<Long, SequenceSampler> samplings = new HashMap<>();
+
+    /** Sequences that are opened, and have not had their first token here. The next micro-batch is likely to bring their prompts. */
+    private final Set<Long> newcomers = new HashSet<>();
+
+    /** Those whose opening waits for this thread. */
+    private final AtomicInteger announced = new AtomicInteger();
+
     private final LongConsumer tokenNanos;
     private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
     private @Nullable StageExpertPaging paging;
@@ -80,6 +85,7 @@ final class PipelineStage implements AutoCloseable {
             Command.ExecuteTask task,
             BatchHead head,
             List<Integer> busyBefore,
+            Batch asked,
             Stage.Waiting batch,
             MemorySegment output,
             long[] computedNanos) {}
@@ -133,7 +139,7 @@ final class PipelineStage implements AutoCloseable {
                 new ActivationBuffers(stage.inputWidth(), stage.isLast() ? stage.inputWidth() : stage.outputWidth());
         this.drafting = isSection ? null : MtpDrafting.of(stage);
         this.transcript = new StageAuditTranscripts(stage);
-        this.early = new EagerDecodeStep(stage, rows::output);
+        this.early = new EagerDecodeStep(stage, rows::output, drafting == null ? batch -> batch : drafting::observing);
         this.embedding = new EmbeddingBatchRunner(stage, rows);
         this.tokenNanos = tokenNanos;
         this.tokenizer = tokenizer;
@@ -193,6 +199,7 @@ final class PipelineStage implements AutoCloseable {
         if (!waiting.isEmpty() && !ledger.isOf(epoch)) {
             forgetAll();
         }
+        newcomers.clear();
         boolean fresh = ledger.sequences() == 0;
         ledger.join(epoch);
         return fresh;
@@ -221,17 +228,45 @@ final class PipelineStage implements AutoCloseable {
         return paging == null && drafting == null && early.advance();
     }
 
+    /** Gives a device the step that is likely to come next. */
+    void queueAhead() {
+        if (awaitsNewcomers()) {
+            early.expectOther();
+        } else if (paging == null) {
+            early.start();
+        }
+    }
+
+    /** Whether that step needs only to be started. */
+    boolean isPrepared() {
+        return early.isPrepared();
+    }
+
+    private boolean awaitsNewcomers() {
+        return announced.get() > 0 || !newcomers.isEmpty();
+    }
+
+    /** A sequence is about to be {@linkplain #open opened}. Returns what is to run just before that. */
+    Runnable announce() {
+        announced.incrementAndGet();
+        return announced::decrementAndGet;
+    }
+
     private Frame finish(Command.ExecuteTask task, BatchHead head, EagerDecodeStep.Begun step) {
         long begun = System.nanoTime() - step.spentNanos();
         try {
             transcript.took(task, head, step.batch(), sequences);
-            early.finish(step, head);
+            early.finish(step, head, !awaitsNewcomers());
+            if (drafting != null) {
+                drafting.follow(head, step.batch(), step::sliceFor);
+            }
+            computed(head, begun);
+            return sampleAndFollow(head, step.batch(), step.output(), step::sliceFor, List.of(), begun);
         } catch (RuntimeException failure) {
+            early.undo();
             transcript.forget(head);
             throw failure;
         }
-        computed(head, begun);
-        return sampleAndFollow(head, step.batch(), step.output(), List.of(), begun);
     }
 
     private void computed(BatchHead head, long sinceNanos) {
@@ -250,11 +285,19 @@ final class PipelineStage implements AutoCloseable {
         }
     }
 
+    /** @param order gives the batch's slice for each of the head's */
     private Frame sampleAndFollow(
-            BatchHead head, Batch batch, MemorySegment output, List<Integer> busyBefore, long begun) {
-        Frame made = sampled(head, output, busyBefore, begun);
-        if (made instanceof Frame.TokensSampled chosen) {
-            early.follow(head, batch, chosen.tokens());
+            BatchHead head,
+            Batch batch,
+            MemorySegment output,
+            IntUnaryOperator order,
+            List<Integer> busyBefore,
+            long begun) {
+        Frame made = sampled(head, new BatchLogits(stage, batch, output), order, busyBefore, begun);
+        if (made instanceof Frame.TokensSampled chosen && batch.pictures() == null) {
+            early.follow(head, i -> batch.slices().get(order.applyAsInt(i)), chosen.tokens());
+        } else {
+            early.undo();
         }
         return made;
     }
@@ -322,7 +365,7 @@ final class PipelineStage implements AutoCloseable {
             throw failure;
         }
         return stage.isLast()
-                ? sampleAndFollow(head, batch, output, busyBefore, begun)
+                ? sampleAndFollow(head, batch, output, i -> i, busyBefore, begun)
                 : handedOn(task, head, output, busyBefore, begun);
     }
 
@@ -330,7 +373,9 @@ final class PipelineStage implements AutoCloseable {
         if (drafting == null) {
             stage.run(batch, output);
         } else {
-            drafting.run(stage, head, batch, output);
+            Batch observed = drafting.observing(batch);
+            stage.run(observed, output);
+            drafting.follow(head, observed, i -> i);
         }
     }
 
@@ -352,7 +397,7 @@ final class PipelineStage implements AutoCloseable {
         long begun = System.nanoTime();
         MemorySegment output = Arena.ofAuto().allocate(Math.max(1, stage.outputBytes(batch)), Long.BYTES);
         Stage.Waiting begin = stage.begin(batch, output, layers);
-        waiting.add(new Waiting(task, head, busyBefore, begin, output, new long[] {System.nanoTime() - begun}));
+        waiting.add(new Waiting(task, head, busyBefore, batch, begin, output, new long[] {System.nanoTime() - begun}));
         note(head);
         return null;
     }
@@ -388,7 +433,12 @@ final class PipelineStage implements AutoCloseable {
             waiting.remove(next);
             long since = System.nanoTime() - next.computedNanos()[0];
             Frame made = stage.isLast()
-                    ? sampled(next.head(), next.output(), next.busyBefore(), since)
+                    ? sampled(
+                            next.head(),
+                            new BatchLogits(stage, next.asked(), next.output()),
+                            i -> i,
+                            next.busyBefore(),
+                            since)
                     : handedOn(next.task(), next.head(), next.output(), next.busyBefore(), since);
             return new Step(next.task(), next.head(), made, null);
         } catch (RuntimeException failure) {
@@ -434,7 +484,7 @@ final class PipelineStage implements AutoCloseable {
 
     /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
     @Nullable SequenceMemory forkAtPage(long session, int most) {
-        early.undo();
+        early.beforeFork();
         SequenceMemory memory = sequences.get(session);
         if (memory == null || !waiting.isEmpty()) {
             return null;
@@ -447,7 +497,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     void read(long session, Consumer<SequenceMemory> reader) {
-        early.undo();
+        early.undo(session);
         if (!(sequences.get(session) instanceof SequenceMemory memory) || !waiting.isEmpty()) {
             throw new IllegalStateException("layers " + stage.range() + " do not hold that sequence");
         }
@@ -546,9 +596,7 @@ final class PipelineStage implements AutoCloseable {
     /** How many of the highest logits decide a slice's tokens, where the stage can pick them; else 0. */
     private int picks(Slice slice) {
         SequenceSampler sampling = samplings.get(slice.session());
-        int deciding =
-                sampling == null || sampling.scores(slice) ? 0 : Math.min(sampling.deciding(), stage.outputWidth());
-        return deciding <= stage.mostPicks() ? deciding : 0;
+        return sampling == null || sampling.scores(slice) ? 0 : stage.picks(sampling.deciding());
     }
 
     private void forgetWhatFailed(BatchHead head) {
@@ -593,7 +641,8 @@ final class PipelineStage implements AutoCloseable {
         }
     }
 
-    private Frame sampled(BatchHead head, MemorySegment output, List<Integer> busyBefore, long begun) {
+    private Frame sampled(
+            BatchHead head, BatchLogits output, IntUnaryOperator order, List<Integer> busyBefore, long begun) {
         var tokens = new ArrayList<Frame.SampledToken>();
         var unknown = new ArrayList<Long>();
         var drafts = new ArrayList<Frame.Guess>();
@@ -601,36 +650,34 @@ final class PipelineStage implements AutoCloseable {
         if (logits.length != width) {
             logits = new float[width];
         }
-        long at = 0;
-        for (Slice slice : head.slices()) {
+        for (int asked = 0; asked < head.slices().size(); asked++) {
+            Slice slice = head.slices().get(asked);
             if (!slice.sample()) {
                 continue;
             }
+            int index = order.applyAsInt(asked);
+            newcomers.remove(slice.session());
             SequenceSampler sampling = samplings.get(slice.session());
             List<Integer> drafted = slice.drafted();
             int position = slice.end() - drafted.size();
-            int picks = picks(slice);
-            long rowBytes = TopLogits.rowBytes(picks, width);
             boolean scores = scores(slice);
             if (sampling == null || !(scores ? sampling.hasToken(slice.end()) : sampling.knows(position))) {
                 unknown.add(slice.session());
             } else if (scores) {
                 for (int i = 0; i < slice.tokenCount(); i++) {
-                    MemorySegment.copy(output, FLOAT, at + i * rowBytes, logits, 0, width);
-                    tokens.add(sampling.score(slice.session(), logits, slice.firstPosition() + 1 + i));
+                    tokens.add(sampling.score(
+                            slice.session(), output.whole(index, i, logits), slice.firstPosition() + 1 + i));
                 }
             } else {
                 for (int i = 0; i <= drafted.size(); i++) {
-                    Frame.SampledToken token;
-                    if (picks > 0) {
-                        token = sampling.sample(
-                                slice.session(), TopLogits.read(output, at + i * rowBytes, picks), position + i);
-                    } else {
-                        MemorySegment.copy(output, FLOAT, at + i * rowBytes, logits, 0, width);
-                        token = sampling.sample(slice.session(), logits, position + i);
-                    }
+                    int row = i;
+                    Frame.SampledToken token = sampling.sample(
+                            slice.session(),
+                            output.picks(index) == 0 ? null : output.top(index, row),
+                            () -> output.whole(index, row, logits),
+                            position + row);
                     tokens.add(token);
-                    transcript.chose(token, sampling, output, at + i * rowBytes, rowBytes);
+                    transcript.chose(token, sampling, output.bytes(index, row));
                     if (!slice.goesOnAfter(i, token.token())) {
                         break;
                     }
@@ -639,7 +686,6 @@ final class PipelineStage implements AutoCloseable {
                     drafting.guess(slice, tokens.getLast(), drafts);
                 }
             }
-            at += (scores ? slice.tokenCount() : 1 + drafted.size()) * rowBytes;
         }
         return unknown.isEmpty()
                 ? new Frame.TokensSampled(
@@ -692,6 +738,8 @@ final class PipelineStage implements AutoCloseable {
             throw new IllegalStateException("there are " + MAX_SEQUENCES + " sequences already");
         }
         transcript.resampled(open.session());
+        early.undo(open.session());
+        newcomers.add(open.session());
         samplings.put(
                 open.session(),
                 new SequenceSampler(
@@ -725,7 +773,7 @@ final class PipelineStage implements AutoCloseable {
     private void closeMemory(long session) {
         SequenceMemory memory = sequences.remove(session);
         if (memory != null) {
-            early.undo();
+            early.undo(session);
             memory.close();
         }
     }
@@ -733,6 +781,7 @@ final class PipelineStage implements AutoCloseable {
     private void close(long session) {
         closeMemory(session);
         samplings.remove(session);
+        newcomers.remove(session);
         copies.forget(session);
 
         if (drafting != null) {

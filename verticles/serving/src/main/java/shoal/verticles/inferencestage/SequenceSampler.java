@@ -1,6 +1,7 @@
 package shoal.verticles.inferencestage;
 
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Threads;
@@ -28,6 +29,7 @@ final class SequenceSampler {
     private final Sampling settings;
     private final Sampler sampler;
     private final Sampler greedy;
+    private final int deciding;
     private final int promptSize;
     private final boolean looksBack;
     private final TokenHistory history;
@@ -42,9 +44,11 @@ final class SequenceSampler {
     SequenceSampler(Frame.OpenSequence open, @Nullable Tokenizer tokenizer, Threads threads) {
         sampler =
                 (tokenizer == null ? Sampler.of(open.sampling()) : Sampler.of(open.sampling(), tokenizer)).on(threads);
-        greedy = Sampler.of(Sampling.GREEDY.withLogprobs(open.sampling().logprobs()))
+        greedy = Sampler.of(
+                        Sampling.GREEDY.withLogprobs(Math.max(1, open.sampling().logprobs())))
                 .on(threads);
         settings = open.sampling();
+        deciding = sampler.deciding();
         promptSize = open.promptSize();
         looksBack = open.sampling().needsHistory();
         history = new TokenHistory(open.promptSize());
@@ -93,7 +97,8 @@ final class SequenceSampler {
                 .map(TokenLogprob::logprob)
                 .findFirst()
                 .orElse((float) logprob);
-        return new Frame.SampledToken(session, position, token, told, best.top(), opened);
+        return new Frame.SampledToken(
+                session, position, token, told, settings.logprobs() == 0 ? List.of() : best.top(), opened);
     }
 
     boolean isGenerated(int position) {
@@ -110,20 +115,25 @@ final class SequenceSampler {
 
     /** As {@link Sampler#deciding}. */
     int deciding() {
-        return sampler.deciding();
+        return deciding;
     }
 
-    /** The token at a position, by the highest logits, which are as many as {@link #deciding} says. */
-    Frame.SampledToken sample(long session, TopLogits top, int position) {
-        return told(session, position, sampler.sample(top, position, before(position)));
-    }
-
-    /** The token at a position, behind these logits, which may be changed. */
-    Frame.SampledToken sample(long session, float[] logits, int position) {
+    /**
+     * The token at a position.
+     *
+     * @param top as many logits as {@link #deciding} says; null if the stage has given the whole row
+     */
+    Frame.SampledToken sample(long session, @Nullable TopLogits top, Supplier<float[]> whole, int position) {
         if (looksBack) {
             history.truncate(position);
         }
-        return told(session, position, sampler.sample(logits, position, history, before(position)));
+        SamplingState state = before(position);
+        return told(
+                session,
+                position,
+                top == null
+                        ? sampler.sample(whole.get(), position, history, state)
+                        : sampler.sample(top, whole, position, history, state));
     }
 
     /** No position is 0, so an unused slot matches none. */

@@ -210,12 +210,12 @@ final class StageAuditTranscripts {
     }
 
     /** Call it right after the token was sampled, with the place of its logits in the stage's output. */
-    void chose(Frame.SampledToken token, SequenceSampler sampling, MemorySegment output, long at, long bytes) {
+    void chose(Frame.SampledToken token, SequenceSampler sampling, MemorySegment logits) {
         Entry entry = on ? entries.get(token.session()) : null;
         if (entry != null && sampling.isGenerated(token.position())) {
             entry.transcript.chose(
                     token,
-                    Hash256.sha256(output.asSlice(at, bytes).asByteBuffer()),
+                    Hash256.sha256(logits.asByteBuffer()),
                     sampling.before(token.position()),
                     () -> sampling.choosing(token.position()));
         }

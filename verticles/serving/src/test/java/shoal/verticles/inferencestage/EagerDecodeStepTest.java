@@ -40,6 +40,7 @@ import shoal.verticles.TinyModels;
 class EagerDecodeStepTest {
     /** With only three tokens to choose from, texts repeat, so that steps with and without drafts alternate. */
     private static final Sampling SAMPLING = new Sampling(5, 3, 1, 0, 1)
+            .withLogprobs(1)
             .withLogitBias(List.of(new Sampling.Bias(65, 100), new Sampling.Bias(66, 100), new Sampling.Bias(67, 100)));
 
     /** The families have plain attention, sliding windows, and a recurrent state. A slow clock makes drafts worth while. */
@@ -83,7 +84,7 @@ class EagerDecodeStepTest {
                 SequenceMemory plain = stage.openSequence()) {
             MemorySegment logits = MemorySegment.ofArray(new float[stage.outputWidth()]);
             MemorySegment expected = MemorySegment.ofArray(new float[stage.outputWidth()]);
-            var early = new EagerDecodeStep(stage, _ -> logits);
+            var early = new EagerDecodeStep(stage, _ -> logits, batch -> batch);
             int claimed = 0;
             for (int position = 0; position < 120; position++) {
                 int[] ids = {position % 6 == 5 ? 12 : 11};
@@ -96,7 +97,7 @@ class EagerDecodeStepTest {
                         0,
                         List.of(new Slice(1, position, 1, true).withSnapshots(snapshots)));
                 if (early.claim(head, ids) instanceof EagerDecodeStep.Begun begun) {
-                    early.finish(begun, head);
+                    early.finish(begun, head, true);
                     claimed++;
                 } else {
                     step(stage, memory, position, ids, snapshots, logits);
@@ -106,9 +107,10 @@ class EagerDecodeStepTest {
                 assertEquals(-1, logits.mismatch(expected), "at " + position);
                 assertArrayEquals(plain.snapshots(), memory.snapshots());
                 assertEquals(plain.sizeBytes(), memory.sizeBytes());
+                var slice = new Batch.Slice(memory, position, 1, Batch.Wanted.LAST);
                 early.follow(
                         head,
-                        Batch.ofTokens(memory, position, ids, Batch.Wanted.LAST),
+                        _ -> slice,
                         List.of(new Frame.SampledToken(1, position + 1, 11, 0, List.of(), SamplingState.START)));
                 early.advance();
             }
