@@ -87,6 +87,7 @@ final class SharedStageAccess {
     private final class Turns implements SharedStage {
         private final Stage stage;
         private final boolean isBrief;
+        private final ExportPace pace = new ExportPace(compute::tasks);
 
         /** @param isBrief whether its turns only copy, and so may go ahead of the chunks that wait */
         Turns(Stage stage, boolean isBrief) {
@@ -123,6 +124,15 @@ final class SharedStageAccess {
                 Thread.currentThread().interrupt();
                 throw new IllegalStateException("the process stops", ended);
             }
+        }
+
+        @Override
+        public void export(Runnable copying) {
+            if (stage.compiled().exportsBesideBatches() && !compute.isCurrent()) {
+                requireOpen();
+                pace.giveWay();
+            }
+            SharedStage.super.export(copying);
         }
 
         private void requireOpen() {
