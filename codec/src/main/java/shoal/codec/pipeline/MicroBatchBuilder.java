@@ -10,6 +10,7 @@ import java.util.function.LongToIntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.PictureSpan;
+import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
 
 /**
@@ -27,6 +28,9 @@ final class MicroBatchBuilder {
 
     /** A GPU needs so many tokens to fill its cores. As in llama.cpp, a lone prompt's chunks keep this length at any depth. */
     private static final int DEVICE_CHUNK = 512;
+
+    /** A GPU's chunk may take so long. It has several passes then, and the host prepares each while the one before it computes. */
+    private static final double DEVICE_CHUNK_MICROS = 250_000;
 
     /** A pause between two chunks is negligible if a chunk takes this many times as long. */
     private static final int NEGLIGIBLE = 100;
@@ -103,6 +107,10 @@ final class MicroBatchBuilder {
 
     void onDevicesIf(BooleanSupplier isSo) {
         usesDevices = isSo;
+    }
+
+    boolean isOnDevices() {
+        return usesDevices.getAsBoolean();
     }
 
     List<Slice> slices() {
@@ -271,6 +279,7 @@ final class MicroBatchBuilder {
 
     private void decode(int share) {
         List<Sequence> ready = inTurn();
+        boolean isOnDevices = traits.draftBlock() && isOnDevices();
         if (share > 1 && ready.stream().anyMatch(sequence -> sequence.ahead.holdsStep)) {
             return; // A step without it would read all weights once more.
         }
@@ -282,7 +291,10 @@ final class MicroBatchBuilder {
             if (isReady && sequence.active && !sequence.putBack && admitted.grow(sequence)) {
                 Slice plain = slice(sequence, sequence.size() - sequence.computed);
                 int beside = traits.mostTokens() - room + share - 1 - slices.size();
-                add(sequence, snapshots.forWork(sequence, speculation.withDraft(sequence, plain, share, beside)));
+                add(
+                        sequence,
+                        snapshots.forWork(
+                                sequence, speculation.withDraft(sequence, plain, share, beside, isOnDevices)));
             }
         }
         // A sequence that was preempted to make room may already have been chosen.
@@ -348,7 +360,7 @@ final class MicroBatchBuilder {
         if (admitted.active().size() < QueueLimits.CROWD || !admitted.queue.hasOneUser()) {
             return false;
         }
-        int left = MOST_CHUNK / cost.machines(stages);
+        int left = Math.max(fastChunk(), MOST_CHUNK / cost.machines(stages));
         List<Sequence> prompts = ready.stream()
                 .filter(sequence -> sequence.unsent() > 0 && !sequences.contains(sequence))
                 .toList();
@@ -466,6 +478,9 @@ final class MicroBatchBuilder {
     /** Returns the chunk size while no sequence decodes. */
     private int alone(Sequence prompt) {
         boolean isOnDevices = usesDevices.getAsBoolean();
+        if (prompt.scores.areComplete() && fastChunk() > DEVICE_CHUNK) {
+            return fastChunk();
+        }
         boolean mayBeLong = (isOnDevices || mayGrow.getAsBoolean())
                 && admitted.active().size() == admitted.followers() + 1
                 && admitted.queue.size() == 0
@@ -483,6 +498,15 @@ final class MicroBatchBuilder {
         }
         int most = mayBeLong && isOnDevices ? MOST_CHUNK : prompt.sizing.alone();
         return stages == 1 || most < MOST_CHUNK || !prompt.scores.areComplete() ? most : prompt.nextPart(this::parts);
+    }
+
+    /** The longest chunk that a GPU with the whole model computes in {@link #DEVICE_CHUNK_MICROS}; 0 without one, or if it is too slow. */
+    private int fastChunk() {
+        int tokens = stages == 1 && cost.isKnown() && isOnDevices() ? BatchHead.MAX_TOKENS : 0;
+        while (tokens > 0 && cost.micros(tokens) > DEVICE_CHUNK_MICROS) {
+            tokens -= DEVICE_CHUNK;
+        }
+        return tokens;
     }
 
     private int[] parts(int tokens) {

@@ -1148,6 +1148,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         admitted.admit();
         precedence.review(nowNanos);
         tellReleased(); // Preempted sequences must be released before they are sent again.
+        announceNewcomers(now);
         int limit = batchBuilder.limit();
         int waiting = admitted.queue.size();
         speculation.extend(batchBuilder.share(limit), pages.getAsBoolean(), effects);
@@ -1159,6 +1160,16 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         if (underWay.isEmpty() && admitted.queue.size() > waiting) {
             // A sequence has outgrown the pages, and no result will come to give the queue its turn.
             schedule(nowNanos);
+        }
+    }
+
+    /** A GPU with the whole model begins the next step by itself, unless it knows of a prompt that will join it. */
+    private void announceNewcomers(Epoch now) {
+        for (Sequence sequence : admitted.active()) {
+            boolean isNew = !sequence.told && sequence.leader == null && !sequence.putBack;
+            if (isNew && stages == 1 && sequence.mayGoOut() && sequence.isRefilled() && batchBuilder.isOnDevices()) {
+                tell(sequence, now);
+            }
         }
     }
 
@@ -1244,13 +1255,19 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
                 sequence.refillDispatched = slices.get(i).end();
             } else {
                 sequence.dispatched = slices.get(i).end();
-                if (slices.get(i).sample() && !sequence.told) {
-                    sequence.told = true;
-                    frameBuilder.tell(sequence, now, effects);
+                if (slices.get(i).sample()) {
+                    tell(sequence, now);
                 }
             }
         }
         frameBuilder.work(batch, now, stages, effects);
+    }
+
+    private void tell(Sequence sequence, Epoch now) {
+        if (!sequence.told) {
+            sequence.told = true;
+            frameBuilder.tell(sequence, now, effects);
+        }
     }
 
     private long patienceNanos(List<Slice> slices) {

@@ -16,7 +16,7 @@ import shoal.codec.wire.Slice;
 
 /** Applies the {@link DraftPolicy} to a scheduler's sequences: it puts the policy's questions to the driver, and drafts into slices. */
 final class SpeculativeDecoding {
-    /** The draft model keeps a context for each of them. More answers fill the steps by themselves. */
+    /** The draft model keeps a context for each of them, and a GPU launches the draft block for each. More answers fill the steps by themselves. */
     static final int MOST_SEQUENCES = 4;
     /** A question goes to another thread and back, which a shorter step would notice. */
     private static final int LEAST_GRAMMAR_STEP_MICROS = 5000;
@@ -213,7 +213,7 @@ final class SpeculativeDecoding {
     }
 
     /** Adds the draft to one of so many decode steps in a micro-batch. @param beside the tokens of the others */
-    Slice withDraft(Sequence sequence, Slice plain, int share, int beside) {
+    Slice withDraft(Sequence sequence, Slice plain, int share, int beside, boolean isOnDevices) {
         DraftTokens ahead = sequence.ahead;
         boolean drafts = drafts(sequence) && plain.tokenCount() == 1;
         ahead.runsAhead = drafts && idleMicros(sequence) > 0;
@@ -227,7 +227,7 @@ final class SpeculativeDecoding {
                 share - 1);
         StepCosts costs = policy.costs();
         shares.charge(ahead, 0, length, costs.micros(share + length) - costs.micros(share));
-        int depth = traits.draftBlock() && !ahead.runsAhead
+        int depth = traits.draftBlock() && !ahead.runsAhead && (share <= MOST_SEQUENCES || !isOnDevices)
                 ? policy.blockDepth(
                         ahead.draft,
                         new DraftPolicy.Step(

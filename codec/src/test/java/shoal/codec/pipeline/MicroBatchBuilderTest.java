@@ -60,6 +60,28 @@ class MicroBatchBuilderTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"10, 2048 2048 1904", "20, 4096 1904"})
+    void aFastGpuGetsChunksOfAQuarterOfASecond(int tokensPerMilli, String chunks) {
+        scheduler.onDevices(() -> true);
+        stages.tokensPerMilli = tokensPerMilli;
+        stages.ready(1, 1000);
+        stages.warmUp();
+        stages.submit(1, 6000, 1);
+        assertEquals(chunks, stages.finish());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, true", "false, false"})
+    void aGpuHearsOfANewcomerWhileItsStepIsUnderWay(boolean isOnDevices, boolean hears) {
+        scheduler.onDevices(() -> isOnDevices);
+        stages.ready(1, 1000);
+        stages.submit(1, 4, 99);
+        stages.back();
+        stages.submit(2, 16, 9);
+        assertEquals(hears, stages.opened.contains(2L));
+    }
+
+    @ParameterizedTest
     @CsvSource({"0, 1", "5, 2"})
     void oneStageGetsASecondChunkOnlyBehindASlowLink(int linkMillis, int underWay) {
         stages.linkMillis = linkMillis;

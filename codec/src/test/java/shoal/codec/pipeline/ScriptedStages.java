@@ -2,6 +2,7 @@ package shoal.codec.pipeline;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
@@ -33,6 +34,11 @@ final class ScriptedStages {
     Epoch epoch = Epoch.FIRST;
     StageTraits traits = StageTraits.PLAIN;
     long linkMillis;
+    int tokensPerMilli = 1;
+
+    /** The sessions whose samplers the last stage knows. */
+    final List<Long> opened = new ArrayList<>();
+
     Effect.Guess guess;
     private long nowNanos = Duration.ofSeconds(1).toNanos();
 
@@ -89,7 +95,7 @@ final class ScriptedStages {
 
     String back(List<Frame.SampledToken> tokens) {
         BatchHead head = underWay.remove();
-        int millis = 10 + head.slices().stream().mapToInt(Slice::tokenCount).sum();
+        int millis = 10 + head.slices().stream().mapToInt(Slice::tokenCount).sum() / tokensPerMilli;
         int stages = head.lastStage() + 1;
         pass(Duration.ofMillis((long) stages * millis + linkMillis));
         return feed(new Input.Done(new Frame.TokensSampled(
@@ -143,6 +149,10 @@ final class ScriptedStages {
         return switch (effect) {
             case Effect.Send(Frame.TokenBatch batch) -> send(batch.head());
             case Effect.SendAgain(Frame.Replay replay) -> "replay " + send(replay.head());
+            case Effect.Send(Frame.OpenSequence open) -> {
+                opened.add(open.session());
+                yield "";
+            }
             case Effect.Send _, Effect.Proven _ -> "";
             case Effect.Release(Frame.Release release) -> "release " + release.sessions();
             case Effect.Emit emit -> "token of " + emit.session();
