@@ -54,8 +54,8 @@ record CoordinatorLookups(
     private static final Duration STALL = Duration.ofSeconds(60);
     private static final String WARM_UP_PROMPT = "Chapter 1. Once upon a time";
 
-    /** The prefix cache keeps the KV caches of this many finished generations. */
-    private static final int MAX_KEPT = 16;
+    /** The prefix cache keeps the KV caches of at least this many finished generations. */
+    private static final int LEAST_KEPT = 16;
 
     Coordinator.Settings settings(boolean warmsUp) {
         Profile.Coordinator wishes = profile.coordinator();
@@ -69,7 +69,8 @@ record CoordinatorLookups(
                         Math.max(0, model.tokenizer().beginOfText()),
                         wishes.sequences(),
                         wishes.queue(),
-                        MAX_KEPT,
+                        // Each of a crowd comes back with its conversation.
+                        Math.max(LEAST_KEPT, wishes.sequences()),
                         STALL),
                 embedder == null
                         ? null
