@@ -115,11 +115,19 @@ public final class Relaunch {
 
     /**
      * With native kernels little Java is hot, and C2 at its usual thresholds would take more processor time until the first token than all
-     * other threads together. C1 keeps its own: what runs once for a token is several times slower while it is interpreted.
+     * other threads together. So what runs once for a token or a request stays with C1 for long. It gets there early, since the
+     * interpreter is several times slower, and counts only the types at its calls: all of C1's profiles would double its time.
      */
     private static final List<String> LATE_COMPILERS = List.of(
             "-XX:-AOTReplayTraining",
+            "-XX:Tier0InvokeNotifyFreqLog=4",
+            "-XX:Tier3InvocationThreshold=30",
+            "-XX:Tier3MinInvocationThreshold=15",
+            "-XX:Tier3CompileThreshold=500",
             "-XX:Tier3BackEdgeThreshold=10000",
+            "-XX:-C1ProfileBranches",
+            "-XX:-C1ProfileCheckcasts",
+            "-XX:TypeProfileLevel=0",
             "-XX:Tier4InvocationThreshold=40000",
             "-XX:Tier4MinInvocationThreshold=5000",
             "-XX:Tier4CompileThreshold=200000",
