@@ -37,7 +37,7 @@ import tools.jackson.databind.json.JsonMapper;
 @Tag("deep")
 @Tag("ggml-swarms")
 class GgmlIT {
-    private static final Path GGML = Path.of(
+    static final Path GGML = Path.of(
             System.getenv().getOrDefault("XDG_CACHE_HOME", System.getProperty("user.home") + "/.cache"),
             "shoal-ci/ggml-backports");
     private static final String TWIN = "ggml:Twin0";
@@ -169,6 +169,13 @@ class GgmlIT {
         }
     }
 
+    /** A GPU with the whole model begins each step before the coordinator asks for it. */
+    @Test
+    void eightClientsShareAGpu() throws Exception {
+        installFaultyGgml();
+        GgmlCrowdsIT.assertEightAreAnswered(testbed, TWIN);
+    }
+
     private static void assertCountsOn(Streams.Told told, Run machine) {
         assertTrue(
                 IntStream.range(13, 100)
@@ -188,7 +195,8 @@ class GgmlIT {
         for (String[] fault : new String[][] {
             {"old", "is ggml 0.9.1, and Shoal needs"},
             {"crashes", "it crashed in its trial"},
-            {"lies", "computes a layer wrongly"}
+            {"lies", "computes a layer wrongly"},
+            {"mispicks", "picks the likeliest tokens wrongly"}
         }) {
             assertAnswers(text, fault[0], fault[1]);
             forgetTrials();

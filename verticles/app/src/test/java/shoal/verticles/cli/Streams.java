@@ -154,7 +154,12 @@ final class Streams implements AutoCloseable {
     }
 
     Streams about(String prompt) {
-        prompts = _ -> prompt;
+        return about(_ -> prompt);
+    }
+
+    /** @param prompts by the request's number */
+    Streams about(IntFunction<String> prompts) {
+        this.prompts = prompts;
         return this;
     }
 
