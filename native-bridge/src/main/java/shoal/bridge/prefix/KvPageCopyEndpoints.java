@@ -17,6 +17,11 @@ public final class KvPageCopyEndpoints {
     public interface Reader {
         /** Fills in the positions that the pages name. */
         void read(KeyValuePages pages) throws IOException;
+
+        /** Whether it is slow on purpose, so that longer runs would only hold a core for longer. */
+        default boolean isPaced() {
+            return false;
+        }
     }
 
     public interface Writer {
@@ -27,7 +32,17 @@ public final class KvPageCopyEndpoints {
     private KvPageCopyEndpoints() {}
 
     public static Reader reader(SharedStage stage, SequenceMemory memory) {
-        return pages -> stage.export(() -> memory.copyTo(pages));
+        return new Reader() {
+            @Override
+            public void read(KeyValuePages pages) {
+                stage.export(() -> memory.copyTo(pages));
+            }
+
+            @Override
+            public boolean isPaced() {
+                return stage.stage().compiled().exportsBesideBatches();
+            }
+        };
     }
 
     public static Writer writer(SharedStage stage, SequenceMemory memory) {
@@ -68,7 +83,9 @@ public final class KvPageCopyEndpoints {
                 source.read(pages);
                 target.append(pages);
                 first += pages.positions();
-                runs.took(System.nanoTime() - begun);
+                if (!source.isPaced()) {
+                    runs.took(System.nanoTime() - begun);
+                }
                 progress.accept(first);
             }
         }
