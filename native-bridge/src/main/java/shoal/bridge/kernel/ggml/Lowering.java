@@ -47,10 +47,8 @@ final class Lowering {
             case CacheOp.Recurrence op
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
-            case CacheOp.AttendRows op
-            when RelativeAttention.of(op) != null
-                    && !ggml.has(ggml.either(Fn.FLASH_ATTN_EXT_SET_BIAS, Fn.FLASH_ATTN_EXT_ADD_INDEXED_BIAS)) ->
-                RelativeAttention.NAME + " before ggml 1.1.1";
+            // Inkling's logits on ggml still differ from the CPU's.
+            case CacheOp.AttendRows op when RelativeAttention.of(op) != null -> RelativeAttention.NAME;
             default ->
                 OpMatrices.of(any).stream().anyMatch(matrix -> matrix.type() == GgmlType.F8_E4M3)
                                 && ggml.compareTo(GgmlVersion.WITH_F8) < 0
