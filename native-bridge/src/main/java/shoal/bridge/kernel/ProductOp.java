@@ -53,8 +53,6 @@ public sealed interface ProductOp extends Op.Described {
      *
      * @param gate null if there is no gating, or if up has each expert's gate rows before its own
      * @param gating null for squared ReLU without a gate
-     * @param limit bounds the gate from above and the other factor on both sides; infinite for none. A negative one is soft: with c = -limit and cap(v) = c * tanh(v / c), the result is cap(gate) * sigmoid(gate) * cap(up)
-     *
      * @param gateScales multiply the products of each expert's gate, as upScales those of its up; null for none
      */
     record Mixture(
@@ -64,7 +62,7 @@ public sealed interface ProductOp extends Op.Described {
             PreparedWeights up,
             PreparedWeights down,
             Op.@Nullable Gating gating,
-            float limit,
+            ExpertLimit limit,
             Slot out,
             float @Nullable [] gateScales,
             float @Nullable [] upScales)

@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceMemory;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.PreparedWeights;
@@ -85,6 +86,10 @@ public final class DeviceKernels implements Kernels {
     public String lacks(StageProgram program) {
         if (program.body().stream().anyMatch(op -> op instanceof ProductOp.Mixture each && each.isScaled())) {
             return "the scales of single experts";
+        }
+        if (program.body().stream()
+                .anyMatch(op -> op instanceof ProductOp.Mixture each && each.limit() instanceof ExpertLimit.SoftCap)) {
+            return "soft caps in experts";
         }
         if (program.body().stream().anyMatch(op -> RelativeAttention.of(op) != null)) {
             return RelativeAttention.NAME;

@@ -1,5 +1,6 @@
 package shoal.bridge.kernel.device;
 
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
@@ -66,7 +67,13 @@ final class ExpertLaunches {
         hybrid("activate")
                 .buffers(gate.values(), up.values(), inner.overwrite(work.count()))
                 .ints(inner.width(), up.width(), gating == null ? -1 : gating.ordinal())
-                .real(op.limit())
+                .real(
+                        switch (op.limit()) {
+                            case ExpertLimit.None _ -> Float.POSITIVE_INFINITY;
+                            case ExpertLimit.Clamp(float bound) -> bound;
+                            case ExpertLimit.SoftCap _ ->
+                                throw new IllegalArgumentException("these kernels lack soft caps");
+                        })
                 .each(work.count() * inner.width());
         combine(new Op.Linear(op.down(), null), inner, op.out(), work);
     }

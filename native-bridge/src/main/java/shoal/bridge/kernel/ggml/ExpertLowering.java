@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.ProductOp;
 import shoal.bridge.kernel.Routing;
@@ -83,12 +84,19 @@ final class ExpertLowering {
         }
         gate = scaled(gate, op.gateScales(), choices.experts());
         up = scaled(up, op.upScales(), choices.experts());
-        return Float.isFinite(op.limit())
-                ? tensors.gate(
-                        tensors.clamp(gate, -Float.MAX_VALUE, op.limit()),
-                        tensors.clamp(up, -op.limit(), op.limit()),
-                        op.gating())
-                : tensors.gate(gate, up, op.gating());
+        return switch (op.limit()) {
+            case ExpertLimit.None _ -> tensors.gate(gate, up, op.gating());
+            case ExpertLimit.Clamp(float bound) ->
+                tensors.gate(
+                        tensors.clamp(gate, -Float.MAX_VALUE, bound), tensors.clamp(up, -bound, bound), op.gating());
+            case ExpertLimit.SoftCap(float cap) -> {
+                Tensor gates = tensors.copy(gate);
+                yield tensors.apply(
+                        Fn.MUL,
+                        tensors.apply(Fn.MUL, tensors.softCap(gates, cap), tensors.apply(Fn.SIGMOID, gates)),
+                        tensors.softCap(tensors.copy(up), cap));
+            }
+        };
     }
 
     private Choices route(Tensor logits, Routing rule, int used, @Nullable Slot ids) {

@@ -47,8 +47,10 @@ final class Lowering {
             case CacheOp.Recurrence op
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
-            // Inkling's logits on ggml still differ from the CPU's.
-            case CacheOp.AttendRows op when RelativeAttention.of(op) != null -> RelativeAttention.NAME;
+            case CacheOp.AttendRows op
+            when RelativeAttention.of(op) != null
+                    && !ggml.has(ggml.either(Fn.FLASH_ATTN_EXT_SET_BIAS, Fn.FLASH_ATTN_EXT_ADD_INDEXED_BIAS)) ->
+                RelativeAttention.NAME + " before ggml 1.1.1";
             default ->
                 OpMatrices.of(any).stream().anyMatch(matrix -> matrix.type() == GgmlType.F8_E4M3)
                                 && ggml.compareTo(GgmlVersion.WITH_F8) < 0
@@ -165,11 +167,7 @@ final class Lowering {
             case Op.Gelu op -> change(op.values(), values -> tensors.apply(Fn.GELU, values));
             case Op.ErfGelu op -> change(op.values(), values -> tensors.apply(Fn.GELU_ERF, values));
             case Op.Scale op -> change(op.values(), values -> tensors.linear(values, op.factor(), 0));
-            case Op.SoftCap op ->
-                change(
-                        op.values(),
-                        values -> tensors.linear(
-                                tensors.apply(Fn.TANH, tensors.linear(values, 1 / op.cap(), 0)), op.cap(), 0));
+            case Op.SoftCap op -> change(op.values(), values -> tensors.softCap(values, op.cap()));
             case Op.Add op -> add(graph.read(op.term()), op.sum());
             case Op.AddGated op ->
                 add(

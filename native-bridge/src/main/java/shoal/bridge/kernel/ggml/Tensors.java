@@ -177,6 +177,10 @@ final class Tensors implements AutoCloseable {
         return factor == 1 && term == 0 ? tensor : apply(Fn.SCALE_BIAS, tensor, factor, term);
     }
 
+    Tensor softCap(Tensor tensor, float cap) {
+        return linear(apply(Fn.TANH, linear(tensor, 1 / cap, 0)), cap, 0);
+    }
+
     /** Older versions clamp in place, and others may still read the tensor. */
     Tensor clamp(Tensor tensor, float least, float most) {
         return apply(Fn.CLAMP, copy(tensor), least, most);

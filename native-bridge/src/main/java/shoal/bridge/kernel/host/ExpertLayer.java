@@ -4,6 +4,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.ExpertPaging;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
@@ -17,7 +18,7 @@ record ExpertLayer(
         Op.Linear up,
         Op.Linear down,
         Op.@Nullable Gating gating,
-        float limit,
+        ExpertLimit limit,
         float @Nullable [] gateScales,
         float @Nullable [] upScales) {
     /** Null for any other operation. */
@@ -30,7 +31,7 @@ record ExpertLayer(
                         each.up(),
                         each.down(),
                         each.gating(),
-                        Float.POSITIVE_INFINITY,
+                        ExpertLimit.NONE,
                         null,
                         null);
             case ProductOp.Mixture each ->
@@ -85,22 +86,24 @@ record ExpertLayer(
             operations.map(ElementMap.SQUARED_RELU, 0, 0, gates, from, to);
             return;
         }
-        if (limit < 0) {
-            operations.map(ElementMap.SOFT_CAP, -limit, 0, ups, from, to);
-            for (int i = from; i < to; i++) {
-                ups[i] /= 1 + Exponential.exp(-gates[i]);
+        switch (limit) {
+            case ExpertLimit.None _ -> operations.gate(gates, ups, gating, from, to);
+            case ExpertLimit.Clamp(float bound) -> {
+                operations.map(ElementMap.CLAMP, Float.NEGATIVE_INFINITY, bound, gates, from, to);
+                operations.map(ElementMap.CLAMP, -bound, bound, ups, from, to);
+                operations.gate(gates, ups, gating, from, to);
             }
-            operations.map(ElementMap.SOFT_CAP, -limit, 0, gates, from, to);
-            for (int i = from; i < to; i++) {
-                gates[i] *= ups[i];
+            case ExpertLimit.SoftCap(float cap) -> {
+                operations.map(ElementMap.SOFT_CAP, cap, 0, ups, from, to);
+                for (int i = from; i < to; i++) {
+                    ups[i] /= 1 + Exponential.exp(-gates[i]);
+                }
+                operations.map(ElementMap.SOFT_CAP, cap, 0, gates, from, to);
+                for (int i = from; i < to; i++) {
+                    gates[i] *= ups[i];
+                }
             }
-            return;
         }
-        if (Float.isFinite(limit)) {
-            operations.map(ElementMap.CLAMP, Float.NEGATIVE_INFINITY, limit, gates, from, to);
-            operations.map(ElementMap.CLAMP, -limit, limit, ups, from, to);
-        }
-        operations.gate(gates, ups, gating, from, to);
     }
 
     private static void scale(float @Nullable [] scales, int expert, float[] values, int from, int to) {

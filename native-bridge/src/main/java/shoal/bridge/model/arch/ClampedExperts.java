@@ -1,5 +1,6 @@
 package shoal.bridge.model.arch;
 
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
@@ -15,7 +16,9 @@ final class ClampedExperts {
     /** delta = the routed experts and the shared one. */
     static void run(Layer layer, Routing rule) {
         Slot choices = Experts.route(layer, layer.input(), rule);
-        Experts.run(layer, layer.input(), choices, Op.Gating.SILU, limit(layer, LIMIT), layer.delta);
+        float bound = limit(layer, LIMIT);
+        ExpertLimit limit = Float.isFinite(bound) ? new ExpertLimit.Clamp(bound) : ExpertLimit.NONE;
+        Experts.run(layer, layer.input(), choices, Op.Gating.SILU, limit, layer.delta);
         int shared = Experts.sharedWidth(layer);
         if (shared > 0) {
             layer.addTo(layer.delta, dense(layer, "_shexp", shared, layer.slot("shared out", layer.config.hidden())));
@@ -35,6 +38,6 @@ final class ClampedExperts {
     }
 
     private static float limit(Layer layer, String key) {
-        return layer.metadata.positiveOfLayer(key, layer.index(), Experts.NO_LIMIT);
+        return layer.metadata.positiveOfLayer(key, layer.index(), Float.POSITIVE_INFINITY);
     }
 }

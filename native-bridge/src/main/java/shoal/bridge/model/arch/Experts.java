@@ -1,6 +1,7 @@
 package shoal.bridge.model.arch;
 
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.ProductOp;
@@ -16,7 +17,6 @@ import shoal.codec.gguf.TensorInfo;
 
 /** The feed-forward blocks of mixtures of experts. They read a layer's input and write its delta. */
 final class Experts {
-    static final float NO_LIMIT = Float.POSITIVE_INFINITY;
 
     private static final int MAX_GROUPS = 64;
 
@@ -28,7 +28,7 @@ final class Experts {
         float[] downScales = layer.scales("ffn_down_exps", count(config));
         if (layer.has("ffn_gate_up_exps") || downScales != null) {
             var rule = new Routing(Routing.Score.SOFTMAX, null, 1, 1, null, normalise, 1f, downScales);
-            run(layer, layer.input(), route(layer, layer.input(), rule), gating, NO_LIMIT, layer.delta);
+            run(layer, layer.input(), route(layer, layer.input(), rule), gating, ExpertLimit.NONE, layer.delta);
             return;
         }
         int experts = count(config);
@@ -61,7 +61,7 @@ final class Experts {
                 layer.input(),
                 route(layer, layer.input(), rule(layer, score, normalise)),
                 Op.Gating.SILU,
-                NO_LIMIT,
+                ExpertLimit.NONE,
                 layer.delta);
         addShared(layer, sharedWidth(layer));
     }
@@ -151,14 +151,20 @@ final class Experts {
     }
 
     /** Adds a {@link ProductOp.Mixture}. */
-    static Slot run(Layer layer, Slot in, Slot choices, Op.@Nullable Gating gating, float limit, Slot out) {
+    static Slot run(Layer layer, Slot in, Slot choices, Op.@Nullable Gating gating, ExpertLimit limit, Slot out) {
         layer.add(mixture(layer, in, choices, gating, limit, 1, out));
         return out;
     }
 
     /** @param upFactor multiplies the ups' products before they are limited */
     static ProductOp.Mixture mixture(
-            Layer layer, Slot in, Slot choices, Op.@Nullable Gating gating, float limit, float upFactor, Slot out) {
+            Layer layer,
+            Slot in,
+            Slot choices,
+            Op.@Nullable Gating gating,
+            ExpertLimit limit,
+            float upFactor,
+            Slot out) {
         int width = layer.config.feedForward();
         boolean fused = gating != null && layer.has("ffn_gate_up_exps");
         int experts = layer.config.experts();

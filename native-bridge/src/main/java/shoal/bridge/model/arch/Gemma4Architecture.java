@@ -1,5 +1,6 @@
 package shoal.bridge.model.arch;
 
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
@@ -97,7 +98,7 @@ final class Gemma4Architecture implements Architecture {
                 routed));
         Slot choices = Experts.route(
                 layer, layer.scale(routed, 1 / Math.sqrt(hidden)), Experts.rule(layer, Routing.Score.SOFTMAX, true));
-        Experts.run(layer, layer.normed("pre_ffw_norm_2", layer.x), choices, Op.Gating.GELU, Experts.NO_LIMIT, routed);
+        Experts.run(layer, layer.normed("pre_ffw_norm_2", layer.x), choices, Op.Gating.GELU, ExpertLimit.NONE, routed);
         layer.normDelta("post_ffw_norm_1");
         layer.addTo(layer.delta, layer.normRuns("post_ffw_norm_2", routed, hidden));
     }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
@@ -145,8 +146,14 @@ record Inkling2Architecture(String name) implements Architecture {
         float gateCap = layer.metadata.positive("activation.situ_beta", null);
         float upCap = layer.metadata.positive("activation.situ_linear_beta", null);
         Slot choices = Experts.route(layer, layer.input(), Experts.rule(layer, Routing.Score.SIGMOID, true));
-        layer.add(
-                Experts.mixture(layer, layer.input(), choices, Op.Gating.SILU, -gateCap, gateCap / upCap, layer.delta));
+        layer.add(Experts.mixture(
+                layer,
+                layer.input(),
+                choices,
+                Op.Gating.SILU,
+                new ExpertLimit.SoftCap(gateCap),
+                gateCap / upCap,
+                layer.delta));
         layer.scaleDelta(upCap / gateCap);
     }
 }

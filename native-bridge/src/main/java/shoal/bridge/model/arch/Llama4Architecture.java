@@ -1,6 +1,7 @@
 package shoal.bridge.model.arch;
 
 import shoal.bridge.kernel.CacheOp;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.RopeTable;
 import shoal.bridge.kernel.Routing;
@@ -79,7 +80,7 @@ final class Llama4Architecture implements Architecture {
                 layer.multiply(layer.join("weighted", layer.input()), weight),
                 choice,
                 Op.Gating.SILU,
-                Experts.NO_LIMIT,
+                ExpertLimit.NONE,
                 layer.delta);
         Experts.addShared(layer, layer.config.feedForward());
     }

@@ -3,6 +3,7 @@ package shoal.bridge.model.arch;
 import static shoal.bridge.model.ModelLayout.Builder.ATTENTION;
 
 import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.ExpertLimit;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.Routing;
 import shoal.bridge.kernel.RowOp;
@@ -77,12 +78,12 @@ record NemotronHArchitecture(String name) implements Architecture {
         Slot choices = Experts.route(layer, layer.input(), Experts.rule(layer, Routing.Score.SIGMOID, false));
         int latent = layer.metadata.bounded("moe_latent_size", 0, 0, ModelConfig.MAX_HIDDEN);
         if (latent == 0) {
-            Experts.run(layer, layer.input(), choices, null, Experts.NO_LIMIT, layer.delta);
+            Experts.run(layer, layer.input(), choices, null, ExpertLimit.NONE, layer.delta);
         } else {
             Slot narrow = layer.linear("ffn_latent_down", layer.input(), latent);
             layer.linear(
                     "ffn_latent_up",
-                    Experts.run(layer, narrow, choices, null, Experts.NO_LIMIT, layer.slot("latent", latent)),
+                    Experts.run(layer, narrow, choices, null, ExpertLimit.NONE, layer.slot("latent", latent)),
                     layer.delta);
         }
         int width = layer.metadata.size("expert_shared_feed_forward_length");

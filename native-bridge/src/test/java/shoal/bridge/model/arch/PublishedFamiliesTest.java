@@ -3,7 +3,6 @@ package shoal.bridge.model.arch;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.util.Arrays;
@@ -17,7 +16,6 @@ import shoal.bridge.SharedData;
 import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.kernel.RelativeAttention;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.ggml.GgmlBuilds;
 import shoal.bridge.kernel.ggml.GgmlKernels;
@@ -101,12 +99,6 @@ public class PublishedFamiliesTest {
         try (ModelFile file = ModelFile.open(Publishers.gguf(name));
                 GgmlKernels device = GgmlBuilds.TWIN.open(Long.MAX_VALUE)) {
             JsonNode results = Publishers.results(name);
-            if (name.startsWith("inkling")) {
-                String refusal = assertThrows(RuntimeException.class, () -> result(file, results, device))
-                        .getMessage();
-                assertTrue(refusal.contains(RelativeAttention.NAME), refusal);
-                return;
-            }
             float[] expected = result(file, results);
             GgmlModelsTest.assertClose(expected, result(file, results, device));
             if (!results.has("embedding")) {
