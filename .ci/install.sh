@@ -57,6 +57,7 @@ install_routers() { debian nftables conntrack miniupnpd-nftables; }
 install_browser() { debian chromium chromium-headless-shell libnss3-tools; }
 install_ollama() { conda "$programs/ollama-0.24.0" 'ollama=0.24.0=cpu*'; } # It also has the oldest supported ggml.
 install_llama() { conda "$programs/llama.cpp-9222" 'llama.cpp=9222=cpu*'; }
+install_proxies() { conda "$programs/proxies-1.31.1" nginx=1.31.1 caddy=2.11.2; } # Debian's nginx has older defaults.
 install_nvidia() { wheels "$nvidia" "nvidia-cuda-nvcc==$nvcc_version" "nvidia-cuda-nvrtc==$nvrtc_version"; }
 install_lavapipe() { conda "$programs/lavapipe-26.2.3" mesa-lavapipe=26.2.3 libvulkan-loader vulkan-validation-layers=1.4.341; }
 install_clean_root() { bootstrap "$clean_root" "$(. /etc/os-release && echo "$VERSION_CODENAME")" --format=tar --variant=essential --include=passwd; }
@@ -146,7 +147,7 @@ packages=()
 for need in "$@"; do
   [[ $need = release:* ]] || declare -F "install_${need//-/_}" >/dev/null || packages+=("$need")
 done
-for program in python3:python3 curl:curl ip:iproute2 kill:procps; do # Most groups use these.
+for program in python3:python3 curl:curl ip:iproute2 kill:procps lsof:lsof; do # Most groups use these.
   type -P "${program%:*}" >/dev/null || [ ! -f /etc/debian_version ] || packages+=("${program#*:}")
 done
 debian ${packages[@]+"${packages[@]}"}

@@ -69,7 +69,6 @@ class HouseTest {
             "Membership",
             "OwnTracker",
             "OwnerMembership",
-            "PortRequest",
             "RoleMembership");
 
     private static JavaClasses house;

@@ -5,6 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.File;
+import java.nio.file.Files;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import shoal.bridge.library.ProgramOutput;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -92,6 +99,53 @@ final class KeysTest {
         assertEquals(200, chat("", AFAR[0], AFAR[1], LocalProof.HEADER, LocalProof.value(LocalSecret.ofUser())));
         people.remove("Ann", "");
         assertEquals(List.of(401, 401, 401, 200), List.of(chat(key, AFAR), chat(key), chat("", AFAR), chat("")));
+    }
+
+    /** Returns the status that a program of another account gets, such as a proxy that adds no header. */
+    private int fromAnotherAccount(String route, String body) throws IOException {
+        assumeTrue(new File("/usr/bin/setpriv").exists() && System.getProperty("user.name").equals("root"), "only root can be another account");
+        String[] parts = route.split(" ");
+        String said = ProgramOutput.of("setpriv", "--reuid=65534", "curl", "-so/dev/null", "-w%{http_code}", "--noproxy", "*",
+                "-X", parts[0], "-HContent-Type: application/json", "-d", body.replace('\'', '"'), server.url() + parts[1]);
+        return Integer.parseInt(said);
+    }
+
+    @Test
+    void anotherAccountOfThisMachineOnlyChatsAndFromTheFirstPersonOnNeedsAKey() throws IOException {
+        assertEquals(200, fromAnotherAccount("POST /v1/chat/completions", CHAT));
+        assertEquals(403, fromAnotherAccount("DELETE /api/delete", "{'model':'m'}"));
+        add("Ann", false, 0);
+        assertEquals(401, fromAnotherAccount("POST /v1/chat/completions", CHAT));
+        assertEquals(401, fromAnotherAccount("DELETE /api/delete", "{'model':'m'}"));
+        assertEquals(List.of(200, 404), List.of(chat(""), send("DELETE /api/delete", "{'model':'m'}", "").statusCode()));
+    }
+
+    @Test
+    void withoutAKeyAnotherMachineChatsAndManagesNothing() {
+        assertEquals(200, chat("", AFAR));
+        assertTrue(send("GET /v1/shoal/me", "", "", AFAR).body().contains("\"may_manage\":false"));
+        for (String route : RoutePermissions.routesOf(RoutePermissions.Caller.MANAGER)) {
+            HttpResponse<String> refused = send(route, "{'model':'m'}", "", AFAR);
+            assertEquals(403, refused.statusCode(), route);
+            assertTrue(refused.body().contains("shoal people add NAME --key --manage"), refused.body());
+        }
+    }
+
+    /** Linux lists a socket's timer: 02 is that of its probes, with the time left in hundredths of a second. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void theSystemProbesAnIdleClientWithinAMinute() throws IOException {
+        assertEquals(200, chat(""));
+        String port = ":%04X".formatted(URI.create(server.url()).getPort());
+        List<String> timers = Stream.concat(
+                        Files.readAllLines(Path.of("/proc/net/tcp")).stream(),
+                        Files.exists(Path.of("/proc/net/tcp6")) ? Files.readAllLines(Path.of("/proc/net/tcp6")).stream() : Stream.empty())
+                .map(line -> line.strip().split(" +"))
+                .filter(row -> row[1].endsWith(port) && row[3].equals("01"))
+                .map(row -> row[5])
+                .toList();
+        assertEquals(1, timers.size());
+        assertTrue(timers.getFirst().startsWith("02:") && Long.parseLong(timers.getFirst().substring(3), 16) <= 6000, timers::toString);
     }
 
     /** A role has neither models to change nor members, so 404 is what a caller gets who has passed the guard. */

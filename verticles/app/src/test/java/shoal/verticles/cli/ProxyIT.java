@@ -2,6 +2,8 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.junit.jupiter.api.Test;
+import java.util.stream.Collectors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,23 +59,29 @@ final class ProxyIT {
                 .replaceFirst("(?s).*?```" + language + "\n(.*?)```.*", "$1");
     }
 
+    private static String program(String name) {
+        return BrowserPrograms.installedByCi("proxies-1.31.1/" + name).toString();
+    }
+
+    /** Its workers have an account of their own, as a package's have. */
     private static Run nginx(UnaryOperator<String> change) throws Exception {
         String server = change.apply(recipe("nginx"))
                 .replaceAll("/etc\\S+fullchain.pem", NAME + ".crt")
                 .replaceAll("/etc\\S+privkey.pem", NAME + ".key");
         Files.writeString(
                 desk.home.resolve("nginx.conf"),
-                "daemon off; master_process off; user root; pid pid; events {} http { access_log off; client_body_temp_path body; proxy_temp_path proxy; "
+                "daemon off; user nobody nogroup; pid pid; events {} http { access_log off; client_body_buffer_size 8m; "
+                        + Stream.of("client_body", "proxy", "fastcgi", "uwsgi", "scgi").map(kind -> kind + "_temp_path spool; ").collect(Collectors.joining())
                         + server + "}");
         return awaitSite(desk.launch(
-                List.of("/usr/sbin/nginx", "-p", desk.home.toString(), "-e", "stderr", "-c", "nginx.conf")));
+                List.of(program("sbin/nginx"), "-p", desk.home.toString(), "-e", "stderr", "-c", "nginx.conf")));
     }
 
-    private static Run caddy() throws Exception {
+    private static Run caddy(UnaryOperator<String> change) throws Exception {
         Files.writeString(
                 desk.home.resolve("Caddyfile"),
-                recipe("caddyfile").replace("}", "tls " + NAME + ".crt " + NAME + ".key\n}"));
-        return awaitSite(desk.launch(List.of("caddy", "run")));
+                change.apply(recipe("caddyfile")).replace("}", "tls " + NAME + ".crt " + NAME + ".key\n}"));
+        return awaitSite(desk.launch(List.of(program("bin/caddy"), "run")));
     }
 
     private static Run awaitSite(Run proxy) throws Exception {
@@ -123,7 +131,7 @@ final class ProxyIT {
     @ParameterizedTest
     @ValueSource(strings = {"nginx", "caddy"})
     void aRecipeServesHoldersOfKeys(String program) throws Exception {
-        try (var _ = program.equals("nginx") ? nginx(text -> text) : caddy()) {
+        try (var _ = program.equals("nginx") ? nginx(text -> text) : caddy(text -> text)) {
             assertNeedsAKeyAndStreams();
             assertSays("\"secure\":null", "/v1/shoal/entrance");
             String ticket = desk.command("people", "add", "Cleo").replaceFirst(".*#", "");
@@ -139,6 +147,14 @@ final class ProxyIT {
                     "Sec-Fetch-Site: same-origin");
             Files.writeString(desk.home.resolve("large.json"), "{\"content\":\"Once\"" + " ".repeat(3 << 20) + "}");
             assertSays("tokens", "/tokenize", "--oauth2-bearer", key, "-d", "@large.json");
+        }
+    }
+
+    /** The owner's own account runs it here. */
+    @Test
+    void caddyLetsNobodyInAtTheOrdinaryPort() throws Exception {
+        try (var _ = caddy(text -> text.replace(":8480", ":8080"))) {
+            assertNeedsAKeyAndStreams();
         }
     }
 

@@ -113,26 +113,40 @@ final class SurroundingsIT {
     @Test
     @Tag("deep")
     @Tag("routers")
-    void aMachineThatACommandHasStartedAsksTheRouterFromItsFirstInvitationOn() throws Exception {
+    void theRouterForwardsAPortOnlyWhileAnotherHomeNeedsIt() throws Exception {
         try (var lab = TestNamespaces.of("home", "router", "world")) {
             Run router = HomeRouter.between(lab, directory, "11.0.0.1").start("yes", "no");
+            var local = Endpoint.parse("192.168.1.10:51820");
             try {
                 // A machine that asks has got its answer before it reports its start.
-                atHome(lab, "pull", Checkout.MODEL.toString());
-                atHome(lab, "restart");
+                String first = Computer.code(atHome(lab, "up", Checkout.MODEL.toString(), "--background"));
+                assertEquals(List.of(local), InvitationCode.parse(first).addresses());
                 assertFalse(forwardsPort(lab) || router.output().contains("51820"), router::output);
 
-                String code = Computer.code(atHome(lab, "invite"));
-                assertEquals(
-                        List.of(Endpoint.parse("11.0.0.1:51820"), Endpoint.parse("192.168.1.10:51820")),
-                        InvitationCode.parse(code).addresses());
+                atHome(lab, "invite", "--other-home");
+                assertTrue(forwardsPort(lab));
+                atHome(lab, "invite", "--withdraw=all");
+                Testbed.await(() -> !forwardsPort(lab), router::output);
+
+                String code = Computer.code(atHome(lab, "invite", "--other-home", "--uses=1"));
+                assertEquals(List.of(Endpoint.parse("11.0.0.1:51820"), local), InvitationCode.parse(code).addresses());
+                lab.start("world", Checkout.command("join", code, "--name=far", "--store=" + directory.resolve("world")))
+                        .awaitNext("page and API");
+                atHome(lab, "restart");
+                assertTrue(forwardsPort(lab), "the invitation is used up, but its member lives outside");
+
                 atHome(lab, "down");
                 assertFalse(forwardsPort(lab));
+                lab.run("router", "ip link set home address 02:00:00:00:ca:fe");
+                lab.run("home", "ip neighbour flush all");
+                assertTrue(atHome(lab, "up", "--background", "--no-invitation").contains("another router"));
+                assertFalse(forwardsPort(lab));
 
-                atHome(lab, "run", Checkout.MODEL.getFileName().toString(), "Once upon a time");
+                atHome(lab, "invite", "--other-home");
+                atHome(lab, "invite", "--withdraw=all");
                 assertTrue(forwardsPort(lab));
-                lab.start("world", Checkout.command("join", code, "--store=" + directory.resolve("world")))
-                        .awaitNext("page and API");
+                atHome(lab, "remove", "far");
+                Testbed.await(() -> !forwardsPort(lab), router::output);
             } finally {
                 atHome(lab, "down");
             }

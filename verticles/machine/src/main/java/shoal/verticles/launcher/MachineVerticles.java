@@ -209,7 +209,7 @@ final class MachineVerticles {
     private @Nullable String apiKey() {
         if (profile.api().keyFile() == null && !profile.api().isLoopback()) {
             LOG.warn(
-                    "any client that reaches {}:{} may use the model. Set api.keyFile to require a key.",
+                    "any client that reaches {}:{} may chat with the models. Set api.keyFile to require a key.",
                     profile.api().host(),
                     profile.api().port());
         }

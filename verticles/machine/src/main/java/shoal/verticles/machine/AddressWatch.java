@@ -41,10 +41,6 @@ final class AddressWatch implements AutoCloseable {
         }
     }
 
-    void lookNow() {
-        wakes.release();
-    }
-
     private void watch() {
         try {
             while (!isClosed) {

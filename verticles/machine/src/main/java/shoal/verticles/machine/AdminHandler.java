@@ -67,11 +67,10 @@ final class AdminHandler extends VerticleBase {
     private final SwarmView view;
     private final Departure departure;
     private final Drain drain;
-    private final Runnable beforeInvitation;
+    private final RosterMembership membership;
     private final CompletionStage<?> started;
 
     /**
-     * @param beforeInvitation may block
      * @param started completes once the console has said how the start went
      */
     AdminHandler(
@@ -81,10 +80,10 @@ final class AdminHandler extends VerticleBase {
             SwarmView view,
             Departure departure,
             Drain drain,
-            Runnable beforeInvitation,
+            RosterMembership membership,
             CompletionStage<?> started) {
         this.machine = machine;
-        this.beforeInvitation = beforeInvitation;
+        this.membership = membership;
         this.started = started;
         node = machine.running();
         survey = new CapacitySurvey(node, () -> machine.profile().compute().threadCount(), book);
@@ -215,14 +214,13 @@ final class AdminHandler extends VerticleBase {
     private Reply.Invitation invite(Order.Invite order) throws IOException {
         Right right = order.right();
         boolean mayCoordinate = !Boolean.FALSE.equals(order.mayCoordinate()) && right.includes(Right.COMPUTE);
-        beforeInvitation.run();
-        InvitationCode code = new Administrator(book)
+        InvitationCode code = membership.invite(Boolean.TRUE.equals(order.otherHome()), () -> new Administrator(book)
                 .invite(
                         right,
                         Duration.ofSeconds(order.seconds()),
                         order.uses(),
                         mayCoordinate,
-                        node.peers().advertised());
+                        node.peers().advertised()));
         return new Reply.Invitation(
                 code.text(), Hash256.sha256(code.ticket().duplicate()).toShortHex(), mayCoordinate);
     }

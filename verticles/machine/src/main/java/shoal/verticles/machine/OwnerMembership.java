@@ -1,5 +1,6 @@
 package shoal.verticles.machine;
 
+import shoal.codec.member.InvitationCode;
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -67,11 +68,11 @@ public final class OwnerMembership extends RosterMembership {
     }
 
     public OwnerMembership(
-            Environment environment, MachineSettings settings, LocalSwarmRecords book, Seeds seeds, PortRequest request)
+            Environment environment, MachineSettings settings, LocalSwarmRecords book, Seeds seeds, boolean mayAskRouter)
             throws IOException {
         super(environment, settings, book, settings.ownersPort());
         this.seeds = seeds;
-        reach = new OwnerReach(environment, settings, book, this, request);
+        reach = new OwnerReach(environment, settings, book, this, mayAskRouter);
         List<Endpoint> inside = settings.addresses(port());
         new Administrator(book).amend(charter -> charter.withAddresses(inside));
     }
@@ -107,12 +108,9 @@ public final class OwnerMembership extends RosterMembership {
         return reach;
     }
 
-    /** An invitation names the port that the router opens. */
     @Override
-    void beforeInvitation(AddressWatch watch) {
-        reach.expectInvitation();
-        watch.lookNow();
-        reach.router();
+    public InvitationCode invite(boolean isForOtherHome, Inviter inviter) throws IOException {
+        return reach.invite(isForOtherHome, inviter);
     }
 
     @Override
@@ -190,19 +188,9 @@ public final class OwnerMembership extends RosterMembership {
         return settings.profile().quic().isAnyAddress();
     }
 
-    /** Whether the router is not asked before the first invitation. */
-    public boolean defersRouter() {
-        return reach.defersRouter();
-    }
-
-    /** Completes with the clause of {@link #router}, on any thread, once the router's turn has come. */
-    public CompletionStage<String> routerAnswer() {
-        return reach.firstAnswer();
-    }
-
     /** Waits for the router, and returns a clause on what it did; empty if it was not asked. */
-    public String router() {
-        return reach.router();
+    public String router() throws IOException {
+        return reach.review();
     }
 
     /** Why each of the named relays that cannot be used fails. It blocks until all have been tried. */

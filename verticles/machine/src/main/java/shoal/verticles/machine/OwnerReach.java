@@ -1,5 +1,17 @@
 package shoal.verticles.machine;
 
+import shoal.verticles.client.BlockingWait;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Charter;
+import shoal.codec.member.InvitationCode;
+import shoal.codec.member.Member;
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -23,7 +35,7 @@ import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.AddressScopes;
 
-/** Keeps the owner's machine reachable: its present addresses stand in the roster and in mDNS, and the router forwards its port. */
+/** Keeps the owner's machine reachable: its present addresses stand in the roster and in mDNS, and the router forwards its port while {@link OtherHomes} need it. */
 final class OwnerReach implements AddressWatch.Listener {
     private static final Logger LOG = LoggerFactory.getLogger(OwnerReach.class);
     private static final Duration ROUTER_TIMEOUT = Duration.ofSeconds(3);
@@ -31,16 +43,19 @@ final class OwnerReach implements AddressWatch.Listener {
     /** After a power cut, the machine is usually up before the router's line. */
     private static final Backoff ASKING = Backoff.of(Duration.ofSeconds(10), Duration.ofMinutes(10));
 
-    private final Environment environment;
     private final MachineSettings settings;
     private final LocalSwarmRecords book;
     private final RosterMembership membership;
     private final int port;
-    private final PortRequest request;
-    private volatile boolean isInviting;
-    private final CompletableFuture<String> router = new CompletableFuture<>();
-    private volatile @Nullable PortMapping mapping;
+    private final boolean mayAskRouter;
+    private final Path file;
     private final MdnsAnnouncement announcement;
+    private OtherHomes homes;
+    private volatile @Nullable PortMapping mapping;
+
+    /** A clause on what the router did; empty if it was not asked. */
+    private String router = "";
+
     private boolean hasAnnounced;
     private int refusals;
     private long nextAskNanos = System.nanoTime();
@@ -50,53 +65,99 @@ final class OwnerReach implements AddressWatch.Listener {
             MachineSettings settings,
             LocalSwarmRecords book,
             RosterMembership membership,
-            PortRequest request) {
-        this.environment = environment;
+            boolean mayAskRouter) throws IOException {
         announcement = new MdnsAnnouncement(environment);
         this.settings = settings;
         this.book = book;
         this.membership = membership;
         port = membership.port();
-        this.request = request;
+        this.mayAskRouter = mayAskRouter;
+        file = Files.createDirectories(book.folder()).resolve("other-homes.json");
+        homes = OtherHomes.read(file).orElseGet(() -> OtherHomes.beginningWith(members()));
+        if (!Files.exists(file)) {
+            save(homes);
+        }
+        environment.lifetime().atExit("port mapping", () -> Optional.ofNullable(mapping).ifPresent(PortMapping::close));
     }
 
-    /** Whether the router is left alone for now, since no other machine could use the port. */
-    boolean defersRouter() {
-        return request == PortRequest.ONCE_NEEDED
-                && !isInviting
-                && book.roster().members().size() == 1
-                && book.isAdministrator()
-                && new Administrator(book).ledger().entries().isEmpty();
+    private Set<String> members() {
+        return book.roster().members().stream()
+                .map(Member::id)
+                .filter(id -> !id.equals(book.machine()))
+                .map(NodeId::toHex)
+                .collect(Collectors.toSet());
     }
 
-    /** The next look asks the router. */
-    void expectInvitation() {
-        isInviting = true;
-    }
-
-    /** Completes with the clause of {@link #router}, however late the first try is. */
-    CompletionStage<String> firstAnswer() {
-        return router;
-    }
-
-    /** Waits for the first try, and returns a clause on what the router did; empty if it was not asked. */
-    String router() {
+    /** A full disk must not stop the machine. The next change writes all of it. */
+    private void save(OtherHomes next) {
+        homes = next;
         try {
-            boolean looks = request != PortRequest.NEVER
-                    && !InetAddress.getByName(new OwnAddresses(settings.profile()).local())
-                            .isLoopbackAddress();
-            return looks
-                    ? router.copy()
-                            .completeOnTimeout("", 3 * ROUTER_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
-                            .join()
-                    : "";
-        } catch (IOException noNetwork) {
-            return "";
+            next.write(file);
+        } catch (IOException full) {
+            LOG.warn("{}", full.getMessage());
         }
     }
 
+    /**
+     * Opens the port first, since an invitation names it. A swarm that advertises a public address makes all its invitations so.
+     *
+     * @throws IOException if the invitation is for another home, which has no way here
+     */
+    synchronized InvitationCode invite(boolean isForOtherHome, RosterMembership.Inviter inviter) throws IOException {
+        if (!isForOtherHome && settings.addresses(port).stream().noneMatch(AddressScopes::isPublic)) {
+            return inviter.invite();
+        }
+        if (isBehindRouter()) {
+            ask(isForOtherHome);
+        }
+        Charter charter = book.roster().charter();
+        if (charter.relays().isEmpty() && charter.addresses().stream().noneMatch(AddressScopes::isPublic)) {
+            throw new IOException("another home cannot reach this machine"
+                    + (router.isEmpty() ? "" : ": " + router)
+                    + ". Forward UDP " + port + " at the router and start with --advertise-addr, or use --relay; see shoal up --help.");
+        }
+        InvitationCode code = inviter.invite();
+        save(homes.inviting(Hash256.sha256(code.ticket().duplicate()).toHex()));
+        return code;
+    }
+
+    /** Opens or closes the port as the reasons are now, and returns a clause on what the router did; empty if it is not asked. */
+    synchronized String review() throws IOException {
+        OtherHomes next = homes.updated(
+                new Administrator(book).ledger(), book.clock().instant().getEpochSecond(), members(), connected());
+        if (!next.equals(homes)) {
+            save(next);
+        }
+        if (!homes.needPort()) {
+            closePort();
+        } else if (mapping == null && System.nanoTime() - nextAskNanos >= 0 && isBehindRouter()) {
+            ask(false);
+        }
+        return router;
+    }
+
+    /** A relayed member needs no port, and does not show where it lives. One at home may come by way of the router's outer address. */
+    private Map<String, Boolean> connected() {
+        String outer = mapping instanceof PortMapping open ? open.outside().host() : "";
+        return membership.machine().endpoint().stream()
+                .flatMap(peers -> BlockingWait.await(peers.connected()).stream())
+                .collect(Collectors.toMap(
+                        peer -> peer.id().toHex(),
+                        peer -> peer.way().isDirect()
+                                && AddressScopes.isPublic(peer.remote())
+                                && !peer.remote().host().equals(outer),
+                        Boolean::logicalOr));
+    }
+
+    private boolean isBehindRouter() throws IOException {
+        return mayAskRouter
+                && InetAddress.getByName(new OwnAddresses(settings.profile()).local()) instanceof Inet4Address own
+                && !own.isLoopbackAddress()
+                && AddressScope.of(own.getAddress()) != AddressScope.PUBLIC;
+    }
+
     @Override
-    public void look(InetAddress own, boolean isNew) throws IOException {
+    public synchronized void look(InetAddress own, boolean isNew) throws IOException {
         if (isNew) {
             publish();
             LOG.info("this machine's address is now {}", own.getHostAddress());
@@ -107,32 +168,41 @@ final class OwnerReach implements AddressWatch.Listener {
             hasAnnounced = true;
             announcement.begin(own, book, port);
         }
-        if (defersRouter()) {
-            return;
-        }
-        if (request == PortRequest.NEVER
-                || !(own instanceof Inet4Address)
-                || AddressScope.of(own.getAddress()) == AddressScope.PUBLIC) {
-            router.complete("");
-        } else if (mapping == null && System.nanoTime() - nextAskNanos >= 0) {
-            router.complete(openPort());
-        }
+        review();
     }
 
-    /** Once it is open, the mapping renews itself, also with another router. */
-    private String openPort() throws IOException {
+    /** Once it is open, the mapping renews itself. @param takesAnyRouter whether the owner has just asked for it, in this network */
+    private void ask(boolean takesAnyRouter) throws IOException {
         PortMapping opened;
         try {
-            opened = PortMapping.open(port, ROUTER_TIMEOUT);
+            if ((takesAnyRouter || homes.router().isEmpty()) && !PortMapping.router().equals(homes.router())) {
+                closePort();
+                save(homes.at(PortMapping.router()));
+            }
+            if (mapping != null) {
+                return;
+            }
+            opened = PortMapping.open(port, homes.router(), ROUTER_TIMEOUT);
         } catch (IOException refused) {
             nextAskNanos = System.nanoTime() + ASKING.nanos(refusals++);
-            return String.valueOf(refused.getMessage());
+            router = String.valueOf(refused.getMessage());
+            return;
         }
         mapping = opened;
-        environment.lifetime().atExit("port mapping", opened::close);
+        router = "the router forwards UDP " + opened.outside() + " by " + opened.how();
+        LOG.info("{}", router);
         opened.onChange(this::outsideChanged);
         publish();
-        return "the router forwards UDP " + opened.outside() + " by " + opened.how();
+    }
+
+    private void closePort() throws IOException {
+        router = "";
+        if (mapping instanceof PortMapping open) {
+            mapping = null;
+            open.close();
+            LOG.info("the router no longer forwards UDP {}", open.outside());
+            publish();
+        }
     }
 
     private void outsideChanged(Endpoint outside) {

@@ -1,5 +1,6 @@
 package shoal.verticles.machine;
 
+import shoal.codec.member.InvitationCode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
@@ -92,8 +93,18 @@ public abstract sealed class RosterMembership implements Membership permits Owne
     /** Keeps the machine reachable when its address changes. */
     abstract AddressWatch.Listener reach();
 
-    /** Gets the addresses that an invitation will carry. It may block for seconds. */
-    void beforeInvitation(AddressWatch watch) {}
+    /** Signs an invitation with the addresses that the machine has at that moment. */
+    public interface Inviter {
+        InvitationCode invite() throws IOException;
+    }
+
+    /** It may block for seconds. @throws IOException if the invitation is for another home, which has no way here */
+    public InvitationCode invite(boolean isForOtherHome, Inviter inviter) throws IOException {
+        if (isForOtherHome && namedRelays().findAny().isEmpty() && settings.addresses(port).stream().noneMatch(AddressScopes::isPublic)) {
+            throw new IOException("another home cannot reach this machine, and only the owner's asks the router. Invite there.");
+        }
+        return inviter.invite();
+    }
 
     /** The machine that has this membership. It has yet to be started. */
     public Machine newMachine() throws IOException {
@@ -238,7 +249,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
         node.deploy(new AdminHandler(
-                started, settings.store(), book, view, departure, answers, () -> beforeInvitation(watch), toldStart));
+                started, settings.store(), book, view, departure, answers, this, toldStart));
         drain = answers;
         UpgradeNote.delete(settings.store());
     }

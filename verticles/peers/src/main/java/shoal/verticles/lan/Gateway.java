@@ -1,5 +1,6 @@
 package shoal.verticles.lan;
 
+import shoal.bridge.library.ProgramOutput;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -27,6 +28,9 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
     private static final int PCP_PORT = 5351;
     private static final int SSDP_PORT = 1900;
     private static final Path LINUX_ROUTES = Path.of("/proc/net/route");
+    private static final Path LINUX_NEIGHBOURS = Path.of("/proc/net/arp");
+    private static final int ARP_MILLIS = 300;
+    private static final String HARDWARE = "\\b\\p{XDigit}{1,2}(?:[:-]\\p{XDigit}{1,2}){5}\\b";
     private static final String IPV4 = "(\\d{1,3}(?:\\.\\d{1,3}){3})";
     private static final Pattern BSD_ROUTE = Pattern.compile("gateway: " + IPV4);
     private static final Pattern WINDOWS_ROUTE =
@@ -38,6 +42,36 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
 
     InetAddress router() {
         return pcp.getAddress();
+    }
+
+    /** Tells this router from one with the same address in another network: by its hardware address, where the system lists one. */
+    String identity() throws IOException {
+        String address = router().getHostAddress();
+        Optional<String> hardware = inNeighbours(neighbours(address), address);
+        if (hardware.isEmpty()) {
+            boolean _ = router().isReachable(ARP_MILLIS); // The system lists only neighbours that it has talked to.
+            hardware = inNeighbours(neighbours(address), address);
+        }
+        return hardware.orElse(address);
+    }
+
+    private static String neighbours(String address) throws IOException {
+        if (Files.isReadable(LINUX_NEIGHBOURS)) {
+            return Files.readString(LINUX_NEIGHBOURS, StandardCharsets.ISO_8859_1);
+        }
+        return Windows.IS_HERE
+                ? ProgramOutput.of(Windows.systemFolder().resolve("arp.exe").toString(), "-a", address)
+                : ProgramOutput.of("/usr/sbin/arp", "-n", address);
+    }
+
+    /** Linux lists a neighbour that has not answered yet with zeros. */
+    static Optional<String> inNeighbours(String table, String address) {
+        return Pattern.compile("(?m)(?<![\\d.])" + Pattern.quote(address) + "(?![\\d.]).*?(" + HARDWARE + ")")
+                .matcher(table)
+                .results()
+                .map(found -> found.group(1))
+                .filter(hardware -> !hardware.matches("[0:-]+"))
+                .findFirst();
     }
 
     /** Asks the operating system, and sends no packet. */
@@ -80,8 +114,8 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
         }
         return System.getProperty("os.name", "").startsWith("Windows")
                 ? inWindowsTable(
-                        outputOf(Windows.systemFolder().resolve("route.exe").toString(), "print", "-4", "0.0.0.0"))
-                : inBsdRoute(outputOf("/sbin/route", "-n", "get", "default"));
+                        ProgramOutput.of(Windows.systemFolder().resolve("route.exe").toString(), "print", "-4", "0.0.0.0"))
+                : inBsdRoute(ProgramOutput.of("/sbin/route", "-n", "get", "default"));
     }
 
     /** The columns are interface, destination, gateway, flags, two counts, metric and mask. */
@@ -109,17 +143,4 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
                 .map(found -> InetAddress.ofLiteral(found.group(1)));
     }
 
-    private static String outputOf(String... command) throws IOException {
-        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        try (var output = process.getInputStream()) {
-            if (!process.waitFor(3, TimeUnit.SECONDS)) {
-                throw new IOException("'route' did not name the default gateway within 3 s");
-            }
-            return new String(output.readNBytes(1 << 16), StandardCharsets.ISO_8859_1);
-        } catch (InterruptedException interrupted) {
-            throw Deadline.interrupted();
-        } finally {
-            process.destroyForcibly();
-        }
-    }
 }

@@ -44,13 +44,28 @@ public final class PortMapping implements AutoCloseable {
         this.held = held;
     }
 
+    /** Names the present router, for {@link #open}. @throws IOException if there is none that may be asked */
+    public static String router() throws IOException {
+        return Gateway.find().identity();
+    }
+
     /**
-     * Blocks for at most {@code patience}. Three seconds leave enough for UPnP behind a router that ignores the other two.
+     * Blocks for at most the timeout. Three seconds leave enough for UPnP behind a router that ignores the other two.
      *
+     * @param router the only one that is asked, also for renewals
      * @throws IOException if there is no mapping; its message is the reason, as a clause for the user
      */
-    public static PortMapping open(int port, Duration timeout) throws IOException {
-        return open(Gateway::find, port, timeout);
+    public static PortMapping open(int port, String router, Duration timeout) throws IOException {
+        return open(
+                () -> {
+                    Gateway present = Gateway.find();
+                    if (!present.identity().equals(router)) {
+                        throw new IOException("this is another router than the one that opened the port; shoal invite --other-home changes to it");
+                    }
+                    return present;
+                },
+                port,
+                timeout);
     }
 
     static PortMapping open(Gateway.Finder finder, int port, Duration timeout) throws IOException {
@@ -163,7 +178,7 @@ public final class PortMapping implements AutoCloseable {
         if (closed.getCount() == 0) {
             return;
         }
-        // The machine may have moved to another network, where the old router's address is a stranger's.
+        // The machine may have another address by now, or be in a network where the router's address is a stranger's.
         Gateway gateway = finder.find();
         int wanted = held.grant().port();
         Deadline deadline = Deadline.after(RENEWAL_TIMEOUT);

@@ -31,10 +31,10 @@ public sealed interface Order<R extends Reply> {
     /** Asks whether the swarm's machines allow the model with this pieces root an int8 KV cache. */
     record KvCache(String model) implements Order<Reply.KvCache> {}
 
-    /** @param mayCoordinate counts as true if it is missing */
+    /** @param mayCoordinate counts as true if it is missing @param otherHome as false */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     record Invite(
-            Right right, long seconds, int uses, @Nullable Boolean mayCoordinate) implements Order<Reply.Invitation> {}
+            Right right, long seconds, int uses, @Nullable Boolean mayCoordinate, @Nullable Boolean otherHome) implements Order<Reply.Invitation> {}
 
     /** Serves this machine's Shoal in the local network, for as long as that invitation is open. */
     record OfferProgram(String invitation) implements Order<Reply.ProgramOffer> {}

@@ -66,7 +66,7 @@ class MiniupnpdTest {
     static final class Home {
         public static void main(String[] arguments) {
             try (var socket = new DatagramSocket(7000);
-                    var mapping = PortMapping.open(7000, Duration.ofSeconds(20))) {
+                    var mapping = PortMapping.open(7000, PortMapping.router(), Duration.ofSeconds(20))) {
                 System.out.println("result: " + mapping.how() + " " + mapping.outside());
                 var packet = new DatagramPacket(new byte[16], 16);
                 socket.receive(packet);

@@ -1,5 +1,6 @@
 package shoal.verticles.power;
 
+import shoal.bridge.library.ProgramOutput;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -28,7 +29,7 @@ public final class Battery {
                 discharges = system.startsWith("windows")
                         ? WindowsPower.isOnBattery()
                         : system.startsWith("macos")
-                                ? pmset().contains("'Battery Power'")
+                                ? ProgramOutput.of("/usr/bin/pmset", "-g", "ps").contains("'Battery Power'")
                                 : onLinux(Path.of("/sys/class/power_supply"));
             } catch (IOException | UncheckedIOException unknown) {
                 discharges = false;
@@ -59,12 +60,4 @@ public final class Battery {
         }
     }
 
-    private static String pmset() throws IOException {
-        try (InputStream out = new ProcessBuilder("/usr/bin/pmset", "-g", "ps")
-                .redirectErrorStream(true)
-                .start()
-                .getInputStream()) {
-            return new String(out.readNBytes(1 << 16), StandardCharsets.UTF_8);
-        }
-    }
 }

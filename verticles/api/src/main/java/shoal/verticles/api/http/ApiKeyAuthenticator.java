@@ -1,5 +1,6 @@
 package shoal.verticles.api.http;
 
+import io.vertx.core.Future;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
@@ -33,12 +34,14 @@ public final class ApiKeyAuthenticator {
 
     private static final String PERSON = "person";
     private static final String DEVICE = "device";
+    private static final String GUEST = "guest";
     private static final int MAX_PROVEN = 4096;
 
     private final LocalSecret localSecret;
     private final OriginPolicy access;
     private final byte @Nullable [] key;
     private final @Nullable PeopleRecord people;
+    private final CallerAccounts accounts = new CallerAccounts();
     private final Guesses guesses = new Guesses();
 
     /** The addresses that have shown the profile's key. A guesser behind the same proxy does not slow them. */
@@ -65,9 +68,9 @@ public final class ApiKeyAuthenticator {
         return request.get(DEVICE, OptionalLong.empty());
     }
 
-    /** A program of the machine's user may; so may a person with that right. */
+    /** The machine's own programs may, and the holders of its key file, and a person with that right. */
     public static boolean mayManage(RoutingContext request) {
-        return mayManage(personOf(request));
+        return !request.get(GUEST, false) && mayManage(personOf(request));
     }
 
     public static boolean mayManage(@Nullable Person person) {
@@ -80,22 +83,28 @@ public final class ApiKeyAuthenticator {
             throw ApiException.of(
                     403,
                     "permission_error",
-                    "this key may chat, but not manage models. The swarm's owner can allow that: shoal people set NAME --manage");
+                    personOf(request) == null
+                            ? "without a key, only the account that runs Shoal may manage models, on its own machine. It makes a key for others with: shoal people add NAME --key --manage"
+                            : "this key may chat, but not manage models. The swarm's owner can allow that: shoal people set NAME --manage");
         }
     }
 
-    /** Runs the action, at once or after a guesser's wait, if the request may pass. Else the request fails. */
-    void admit(RoutingContext request, Runnable action) {
-        judge(request, action, isWrong -> request.fail(refusal(isWrong)));
+    /**
+     * Runs the action, at once or after a wait, if the request may pass. Else the request fails.
+     *
+     * @param changesModels whether the route does
+     */
+    void admit(RoutingContext request, boolean changesModels, Runnable action) {
+        judge(request, changesModels, action, isWrong -> request.fail(refusal(isWrong)));
     }
 
     /** For a route that answers anybody, and tells more to those who may pass. */
     public void recognise(RoutingContext request, Consumer<Boolean> answer) {
-        judge(request, () -> answer.accept(true), _ -> answer.accept(false));
+        judge(request, false, () -> answer.accept(true), _ -> answer.accept(false));
     }
 
     /** @param refuse is told whether a key was sent */
-    private void judge(RoutingContext request, Runnable action, Consumer<Boolean> refuse) {
+    private void judge(RoutingContext request, boolean changesModels, Runnable action, Consumer<Boolean> refuse) {
         HttpServerRequest http = request.request();
         Matcher bearer = BEARER.matcher(Objects.requireNonNullElse(http.getHeader("Authorization"), ""));
         List<String> sent = Stream.of(bearer.matches() ? bearer.group(1) : null, http.getHeader("X-Api-Key"))
@@ -110,12 +119,18 @@ public final class ApiKeyAuthenticator {
             prove(address, action);
         } else if (hasKey) {
             slowly(request, String.join(" ", sent), () -> prove(address, action));
-        } else if (needsNoKey(http) && (people == null || sent.stream().noneMatch(Secrets::looksLikeKey))) {
-            action.run();
-        } else if (sent.isEmpty()) {
-            refuse.accept(false);
         } else {
-            slowly(request, String.join(" ", sent), () -> refuse.accept(true));
+            boolean posesAsPerson = people != null && sent.stream().anyMatch(Secrets::looksLikeKey);
+            after(request, posesAsPerson ? Future.succeededFuture(Keyless.REFUSED) : keyless(request, changesModels), rights -> {
+                if (rights != Keyless.REFUSED) {
+                    request.put(GUEST, rights == Keyless.CHATS);
+                    action.run();
+                } else if (sent.isEmpty()) {
+                    refuse.accept(false);
+                } else {
+                    slowly(request, String.join(" ", sent), () -> refuse.accept(true));
+                }
+            });
         }
     }
 
@@ -136,16 +151,36 @@ public final class ApiKeyAuthenticator {
         return device != null;
     }
 
-    /** A tunnel may bring anybody to a machine's HTTPS port, and a container's own user comes from a bridge. */
-    private boolean needsNoKey(HttpServerRequest http) {
-        if (access.isFromProxy(http)) {
-            return false;
+    /** What a caller may do without a key. */
+    private enum Keyless {
+        REFUSED,
+        CHATS,
+        MANAGES
+    }
+
+    /**
+     * A tunnel may bring anybody to a machine's HTTPS port, and a container's own user comes from a bridge. A proxy need not say that it is
+     * one, so it is known by its account. The system is asked for that only where the answer depends on it.
+     */
+    private Future<Keyless> keyless(RoutingContext request, boolean changesModels) {
+        HttpServerRequest http = request.request();
+        boolean hasProof = LocalProof.isOfUserOrPage(localSecret, http.getHeader(LocalProof.HEADER));
+        if (access.isFromProxy(http) || key != null && !(hasProof && access.isFromHere(http))) {
+            return Future.succeededFuture(Keyless.REFUSED);
         }
-        boolean isOwnUser = LocalProof.isOfUserOrPage(localSecret, http.getHeader(LocalProof.HEADER));
-        if (key != null) {
-            return isOwnUser && access.isFromHere(http);
+        boolean isOpen = people == null || !people.hasHadPeople() && !http.isSSL();
+        Keyless stranger = isOpen ? Keyless.CHATS : Keyless.REFUSED;
+        if (!hasProof && !access.isFromHere(http)) {
+            return Future.succeededFuture(stranger);
         }
-        return people == null || !people.hasHadPeople() && !http.isSSL() || isOwnUser || access.isFromHere(http);
+        if (hasProof || isOpen && !changesModels) {
+            return Future.succeededFuture(Keyless.MANAGES);
+        }
+        return accounts.of(request.vertx(), http.connection()).map(account -> switch (account) {
+            case OWN -> Keyless.MANAGES;
+            case OTHER -> stranger;
+            case UNKNOWN -> isOpen ? Keyless.MANAGES : Keyless.REFUSED;
+        });
     }
 
     private void prove(String address, Runnable action) {
@@ -160,20 +195,28 @@ public final class ApiKeyAuthenticator {
         long nanos = guesses.delay(addressOf(request.request()), guess, System.nanoTime())
                 .orElseThrow(() -> ApiException.of(
                         429, "rate_limit_exceeded", "too many wrong keys have come from this address; wait a minute"));
-        if (nanos == 0) {
-            verdict.run();
+        after(
+                request,
+                nanos == 0 ? Future.succeededFuture() : request.vertx().timer(nanos, TimeUnit.NANOSECONDS),
+                _ -> verdict.run());
+    }
+
+    /** Holds the request's body back until the result is there. */
+    private static <T> void after(RoutingContext request, Future<T> result, Consumer<T> next) {
+        if (result.succeeded()) {
+            next.accept(result.result());
             return;
         }
         boolean isUnread = !request.request().isEnded();
         if (isUnread) {
             request.request().pause();
         }
-        request.vertx().timer(nanos, TimeUnit.NANOSECONDS).onSuccess(_ -> {
+        result.onSuccess(value -> {
             if (isUnread) {
                 request.request().resume();
             }
             try {
-                verdict.run();
+                next.accept(value);
             } catch (ApiException refused) {
                 request.fail(refused);
             }

@@ -128,13 +128,13 @@ public final class OriginPolicy {
     }
 
     /**
-     * Whether a program of this very machine asks. A proxy or a tunnel comes from here too, but by HTTPS, under another name, or with a
-     * header that names its client.
+     * Whether a program of this very machine asks, and shows no sign of asking for another. That proves nothing by itself: the signs only
+     * keep out a proxy that the owner's own account runs, which {@link CallerAccounts} takes for any other of its programs.
      */
     boolean isFromHere(HttpServerRequest http) {
         var authority = http.authority();
         String from = http.remoteAddress() == null ? null : http.remoteAddress().hostAddress();
-        // A bare proxy_pass adds no header, and puts this server's own address into Host.
+        // Before 1.29.7, this was all that a bare proxy_pass showed.
         boolean isBareNginx = http.version() == HttpVersion.HTTP_1_0 && "close".equals(http.getHeader("Connection"));
         if (authority == null
                 || from == null

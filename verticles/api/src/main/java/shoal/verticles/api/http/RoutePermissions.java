@@ -22,7 +22,7 @@ public final class RoutePermissions {
         ANYBODY,
         /** Has a key if one is needed, or is a member whose request was handed on. */
         CLIENT,
-        /** A client of this machine itself: a program or Shoal's own page, and neither a foreign page nor a member. A person needs the right to manage. */
+        /** A program or Shoal's own page, and neither a foreign page nor a member. It is the own account's, or has a key that may manage. */
         MANAGER,
         /** Shows by {@link LocalProof} that it is the account that runs this machine. An address or the key proves no such thing. */
         OWN_USER
@@ -89,7 +89,7 @@ public final class RoutePermissions {
         }
         router.route().handler(request -> {
             if (request.get(ALLOWED) == null) {
-                keys.admit(request, () -> request.fail(unknown(request.request())));
+                keys.admit(request, false, () -> request.fail(unknown(request.request())));
             } else {
                 request.next();
             }
@@ -100,7 +100,7 @@ public final class RoutePermissions {
         if (caller == Caller.ANYBODY) {
             pass(request, caller);
         } else {
-            keys.admit(request, () -> {
+            keys.admit(request, caller == Caller.MANAGER, () -> {
                 visitors.release(request.request().connection());
                 request.response().putHeader("X-Accel-Buffering", "no"); // Else nginx holds a stream back.
                 pass(request, caller);

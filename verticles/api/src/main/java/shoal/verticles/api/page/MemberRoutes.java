@@ -134,7 +134,7 @@ public record MemberRoutes(
             throw ApiException.wrong("role", "role must be standby, compute or ask");
         }
         return new Order.Invite(
-                role.equals("ask") ? Right.ASK : Right.COMPUTE, VALID.toSeconds(), 1, role.equals("standby"));
+                role.equals("ask") ? Right.ASK : Right.COMPUTE, VALID.toSeconds(), 1, role.equals("standby"), null);
     }
 
     private static ObjectNode withQrCode(Reply reply, String text) {

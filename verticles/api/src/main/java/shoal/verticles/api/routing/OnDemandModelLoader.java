@@ -116,7 +116,7 @@ public final class OnDemandModelLoader {
 
     /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
     private long keepMillis(WaitingClient request, ObjectNode body, boolean isKept) {
-        long asked = ApiKeyAuthenticator.mayManage(request.person()) ? KeepAliveParser.millis(body) : Demand.UNSAID;
+        long asked = request.mayManage() ? KeepAliveParser.millis(body) : Demand.UNSAID;
         if (asked != Demand.UNSAID || isKept || !isSet) {
             return asked;
         }

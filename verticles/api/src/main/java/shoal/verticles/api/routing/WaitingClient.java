@@ -1,5 +1,6 @@
 package shoal.verticles.api.routing;
 
+import shoal.verticles.api.http.ApiKeyAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -52,8 +53,9 @@ public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedCl
         return user;
     }
 
-    final @Nullable Person person() {
-        return person;
+    /** Whether its wish decides how long a model stays loaded. */
+    boolean mayManage() {
+        return ApiKeyAuthenticator.mayManage(person);
     }
 
     public final @Nullable TraceContext trace() {

@@ -36,6 +36,11 @@ final class WaitingHttpClient extends WaitingClient {
     }
 
     @Override
+    boolean mayManage() {
+        return ApiKeyAuthenticator.mayManage(request);
+    }
+
+    @Override
     public RequestFootprint footprint() {
         return RequestFootprint.of(request);
     }

@@ -27,8 +27,7 @@ public record MachineStore(Environment environment, Path path, LocalSwarmRecords
     public static final String OWNER = "up";
     public static final String MEMBER = "join";
 
-    /** The hidden option of {@code up} for a start that the user has not typed. */
-    public static final String IMPLICIT = "--implicit";
+
 
     /** The folder that the user has named, or the default one. */
     public static Path root(Environment environment, @Nullable Path named) {

@@ -48,7 +48,7 @@ public record ModelApiClient(
             var words = new ArrayList<>(OwnProgram.command(environment));
             words.addAll(
                     known == null || known.book().isOwner()
-                            ? List.of(MachineStore.OWNER, "--no-invitation", MachineStore.IMPLICIT)
+                            ? List.of(MachineStore.OWNER, "--no-invitation")
                             : List.of(MachineStore.MEMBER));
             words.add("--background");
             words.addAll(store.words());

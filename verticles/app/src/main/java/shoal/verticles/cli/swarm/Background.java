@@ -119,7 +119,10 @@ final class Background {
         List<String> options = options()
                 .orElseThrow(() -> new IOException(
                         "this Shoal was not started in the background by this version. End it with shoal down, and start it with: shoal "
-                                + machine.command() + " --background"));
+                                + machine.command() + " --background"))
+                .stream()
+                .filter(option -> !option.equals("--implicit")) // Shoal 0.7 has noted this one, which is gone.
+                .toList();
         var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
         return new Start(options, isService(options), directory.isDirectory() ? directory : null);
     }
@@ -127,7 +130,7 @@ final class Background {
     /** What a user types for such a start, in a POSIX shell. */
     String typed(Start how) {
         return how.options.stream()
-                .filter(option -> !how.asService && !option.equals(MachineStore.IMPLICIT))
+                .filter(_ -> !how.asService)
                 .map(option -> option.matches("[\\w=.,:/-]+") ? option : "'" + option.replace("'", "'\\''") + "'")
                 .reduce("shoal " + machine.command() + " --background", (line, option) -> line + " " + option);
     }
@@ -194,7 +197,7 @@ final class Background {
 
     /** Starts the machine's service if it has one and the user has given no options, and else a process. Returns whether it runs. */
     boolean start(List<String> options) throws IOException, InterruptedException {
-        boolean asService = options.stream().allMatch(MachineStore.IMPLICIT::equals) && isService(List.of());
+        boolean asService = options.isEmpty() && isService(List.of());
         return start(new Start(options, asService, null), OwnProgram.command(environment));
     }
 

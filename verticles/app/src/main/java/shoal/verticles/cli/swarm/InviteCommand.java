@@ -85,6 +85,11 @@ public final class InviteCommand implements Callable<Integer> {
                     "Its holder never stands by or coordinates, which would show it all text. It cannot replace this machine then.")
     private boolean withoutStandby;
 
+    @Option(
+            names = "--other-home",
+            description = "It is for a machine outside this network. The router is asked for a port, which stays open while such an invitation or member exists.")
+    private boolean otherHome;
+
     @Option(names = "--qr", description = "Draw the QR code also where the terminal seems too small for it.")
     private boolean qr;
 
@@ -149,7 +154,7 @@ public final class InviteCommand implements Callable<Integer> {
 
     private void requireAlone(String option) {
         for (String other :
-                List.of("--right", "--expires", "--uses", "--no-standby", "--install", "--list", "--withdraw")) {
+                List.of("--right", "--expires", "--uses", "--no-standby", "--other-home", "--install", "--list", "--withdraw")) {
             if (!other.equals(option) && spec.commandLine().getParseResult().hasMatchedOption(other)) {
                 throw new ProfileException(option + " does not go with " + other + ". Leave one of them out.");
             }
@@ -163,7 +168,7 @@ public final class InviteCommand implements Callable<Integer> {
         }
         MachineStore found = store.find();
         Reply.Invitation answer =
-                found.give(new Order.Invite(Right.valueOf(right.name()), valid.toSeconds(), uses, !withoutStandby));
+                found.give(new Order.Invite(Right.valueOf(right.name()), valid.toSeconds(), uses, !withoutStandby, otherHome ? true : null));
         if (withoutStandby && answer.mayCoordinate() == null) {
             throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
         }

@@ -310,9 +310,6 @@ final class MachineOptions {
                 option.originalStringValues().forEach(value -> words.add(option.longestName() + "=" + value));
             }
         }
-        if (spec.commandLine().getParseResult().hasMatchedOption(MachineStore.IMPLICIT)) {
-            words.add(MachineStore.IMPLICIT);
-        }
         if (!publicOption.isGiven() && agreedToPublic) {
             words.add("--public");
         }

@@ -112,9 +112,8 @@ final class OwnerConsole implements AutoCloseable {
                                     : "ready: a model is loaded when it is asked for, shoal list shows them"
                             : owner.arriving().isEmpty() ? "still starting" : "the model arrives");
         }
-        boolean defersRouter = owner.defersRouter();
         out.show("asking the router");
-        String router = defersRouter ? "" : owner.router(); // The invitation names the port that it opens.
+        String router = owner.router();
         out.show("");
         hasStarted = true;
         Reply.Pages pages = owner.pages();
@@ -125,17 +124,12 @@ final class OwnerConsole implements AutoCloseable {
         }
         out.println("OpenAI's clients take " + page + "/v1; Anthropic's and Ollama's take the page's address.");
         owner.relayTroubles().forEach(trouble -> out.println(ErrorLine.printable(trouble)));
-        if (defersRouter) {
-            out.println("Other machines can join once you run: shoal invite");
-            owner.routerAnswer().thenAccept(this::tellReach);
-        } else {
-            tellReach(router);
-        }
+        tellReach(router);
         if (invites) {
             InvitationText.printFirst(
                     environment,
-                    new Administrator(book)
-                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true)
+                    owner.invite(false, () -> new Administrator(book)
+                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true))
                             .text(),
                     book.roster().charter(),
                     LocalProof.ownPage(String.valueOf(owner.page())));
@@ -183,8 +177,9 @@ final class OwnerConsole implements AutoCloseable {
                 out.println("Other homes can join: " + router + ".");
             }
         } else if (charter.relays().isEmpty()) {
-            out.println("Only this network can join" + (router.isEmpty() ? "" : " (" + router + ")")
-                    + ". For other homes, see --relay in shoal up --help.");
+            out.println(router.isEmpty()
+                    ? "Only this network can join. For another home: shoal invite --other-home"
+                    : "Only this network can join (" + router + "). For other homes, see --relay in shoal up --help.");
         }
     }
 

@@ -50,7 +50,7 @@ public final class RehearseMachineCommand implements Callable<Integer> {
                 BundledModel.temporaryCopy(environment).toString(),
                 directory.resolve("up"))) {
             owner.chat();
-            Reply.Invitation invitation = owner.give(new Order.Invite(Right.COMPUTE, BOUND.toSeconds(), 1, null));
+            Reply.Invitation invitation = owner.give(new Order.Invite(Right.COMPUTE, BOUND.toSeconds(), 1, null, null));
             try (var member = new Rehearsed(
                     environment, new JoinCommand(environment), invitation.code(), directory.resolve("join"))) {
                 member.chat();

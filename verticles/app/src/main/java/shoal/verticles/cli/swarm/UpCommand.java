@@ -34,7 +34,6 @@ import shoal.verticles.config.ProfileReader;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.launcher.Machine;
 import shoal.verticles.machine.OwnerMembership;
-import shoal.verticles.machine.PortRequest;
 import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.machine.settings.TemplateFile;
 import shoal.verticles.membership.Administrator;
@@ -82,14 +81,8 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--no-invitation", description = "Print no invitation, as for a service whose output is logged.")
     private boolean withoutInvitation;
 
-    @Option(names = "--no-port-mapping", description = "Do not ask the router to open a UDP port by PCP or UPnP.")
+    @Option(names = "--no-port-mapping", description = "Never ask the router to open a UDP port, not even for another home.")
     private boolean withoutPortMapping;
-
-    @Option(
-            names = MachineStore.IMPLICIT,
-            hidden = true,
-            description = "Another command starts this machine: ask the router only once others may join.")
-    private boolean isImplicit;
 
     @Option(
             names = "--tracker",
@@ -207,7 +200,7 @@ public final class UpCommand implements Callable<Integer> {
         if (!withoutInvitation) {
             var machine = new MachineStore(environment, settings.store(), book);
             Reply.Invitation invitation = machine.give(
-                    new Order.Invite(Right.COMPUTE, InviteCommand.VALID.toSeconds(), InviteCommand.USES, null));
+                    new Order.Invite(Right.COMPUTE, InviteCommand.VALID.toSeconds(), InviteCommand.USES, null, null));
             InvitationText.printFirst(
                     environment,
                     invitation.code(),
@@ -246,7 +239,7 @@ public final class UpCommand implements Callable<Integer> {
                         seeds.arriving(),
                         seeds::arrived,
                         new ModelOrigins(environment)::restore),
-                withoutPortMapping ? PortRequest.NEVER : isImplicit ? PortRequest.ONCE_NEEDED : PortRequest.AT_START);
+                !withoutPortMapping);
         try (Machine machine = owner.newMachine()) {
             try {
                 machine.start();

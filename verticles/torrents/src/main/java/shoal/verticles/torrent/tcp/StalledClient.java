@@ -1,5 +1,10 @@
 package shoal.verticles.torrent.tcp;
 
+import java.util.Map;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.socket.nio.NioChannelOption;
+import jdk.net.ExtendedSocketOptions;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -14,10 +19,19 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Closes a connection whose client has stopped reading its answer, or sending its body. Such a client would hold that memory, and perhaps
+ * Closes a connection whose client has vanished, or has stopped reading its answer or sending its body. Such a client would hold that memory, and perhaps
  * a model, for ever. A client that only waits, or is slow, stays.
  */
 public final class StalledClient extends ChannelInboundHandlerAdapter {
+    /** A phone that has left the network closes nothing. With these, the system finds that out within two minutes. A transport ignores the other's. */
+    private static final Map<ChannelOption<Integer>, Integer> PROBES = Map.of(
+            EpollChannelOption.TCP_KEEPIDLE, 60,
+            EpollChannelOption.TCP_KEEPINTVL, 10,
+            EpollChannelOption.TCP_KEEPCNT, 6,
+            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE), 60,
+            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), 10,
+            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT), 6);
+
     private @Nullable HttpServerRequest request;
 
     /** Whether the client has sent anything since the last look. */
@@ -38,6 +52,8 @@ public final class StalledClient extends ChannelInboundHandlerAdapter {
         if (channel.pipeline().get(StalledClient.class) != null) {
             return; // It has changed to HTTP/2.
         }
+        PROBES.forEach(channel.config()::setOption);
+        channel.config().setOption(ChannelOption.SO_KEEPALIVE, true);
         var watch = new StalledClient();
         channel.pipeline().addFirst(watch);
         var looks = channel.eventLoop()
