@@ -7,10 +7,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.apache.pdfbox.cos.COSDictionary;
 import org.apache.pdfbox.cos.COSName;
 import org.apache.pdfbox.pdmodel.PDDocument;
@@ -50,6 +52,10 @@ final class PdfDrawing extends PdfShapes {
     private final Deque<Marked> marked = new ArrayDeque<>(List.of(new Marked(null, false, null, 0)));
     private final Map<PDFont, Double> ems = new IdentityHashMap<>();
     private final Map<PDFont, Boolean> monospaced = new IdentityHashMap<>();
+
+    /** The middles of the glyphs that show no ink, by their origins. */
+    private final Map<Point2D, Point2D> unseen = new HashMap<>();
+
     private boolean isRecognised;
 
     PdfDrawing(PDDocument pdf, PDPage page, Map<Integer, Sheet.Tag> tags) {
@@ -63,8 +69,17 @@ final class PdfDrawing extends PdfShapes {
         return new Sheet(glyphs, rules(), tickBoxes(glyphs));
     }
 
-    Set<UnreadContent> unread() {
+    /** Call it when the page is drawn. It takes the text out that nobody sees, and names all that is not read. */
+    Set<UnreadContent> finish() {
         var unread = EnumSet.noneOf(UnreadContent.class);
+        unseen.values().removeIf(backdrop::hasPictureAt);
+        Predicate<Sheet.Glyph> isUnseen = glyph -> unseen.containsKey(new Point2D.Double(glyph.x(), glyph.y()));
+        if (glyphs.stream()
+                .filter(isUnseen)
+                .anyMatch(glyph -> glyph.text().codePoints().anyMatch(Character::isLetterOrDigit))) {
+            unread.add(UnreadContent.HIDDEN);
+        }
+        glyphs.removeIf(isUnseen);
         double pictures = pictureArea()
                 / getPage().getCropBox().getWidth()
                 / getPage().getCropBox().getHeight();
@@ -161,6 +176,13 @@ final class PdfDrawing extends PdfShapes {
         }
         isRecognised |= state.getRenderingMode() == RenderingMode.NEITHER;
 
+        var origin = new Point2D.Double(at.getTranslateX(), -at.getTranslateY());
+        var centre = new Point2D.Double(middle.getX(), -middle.getY());
+        if (showsInk(font, centre) || Symbols.of(font, code).isBlank()) {
+            unseen.remove(origin); // Maps draw a white halo first.
+        } else {
+            unseen.put(origin, centre);
+        }
         double degrees = Math.toDegrees(Math.atan2(-at.getShearY(), at.getScaleX())) + (font.isVertical() ? 90 : 0);
         add(new Sheet.Glyph(
                 Symbols.of(font, code),
@@ -174,6 +196,18 @@ final class PdfDrawing extends PdfShapes {
                         _ -> String.valueOf(font.getName())
                                 .matches("(?i).*(mono(?!type)|courier|consol|menlo|cmtt|monl).*")),
                 marked.element().tag()));
+    }
+
+    /** An outline has another colour, and a glyph of type 3 may bring its own. Text that clips shows what is painted next. */
+    private boolean showsInk(PDFont font, Point2D centre) {
+        var state = getGraphicsState();
+        return switch (state.getTextState().getRenderingMode()) {
+            case NEITHER -> false;
+            case FILL ->
+                state.getNonStrokeAlphaConstant() > 0.02
+                        && (font instanceof PDType3Font || !backdrop.swallows(centre, state));
+            default -> true;
+        };
     }
 
     private void add(Sheet.Glyph glyph) {

@@ -25,7 +25,7 @@ import shoal.verticles.document.layout.Sheet;
 
 /** The part of a page's drawing that is no text: rules, tick boxes, pictures, and what hides text. */
 abstract class PdfShapes extends PDFGraphicsStreamEngine {
-    /** Colours would load the system's colour management, and say nothing about text. */
+    /** PDFBox would load the system's colour management for these. */
     private static final Set<String> COLOURS =
             Set.of("cs", "CS", "sc", "SC", "scn", "SCN", "k", "K", "g", "G", "rg", "RG");
 
@@ -39,6 +39,8 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
 
     /** @param isTick whether it is a few slanting strokes */
     private record Small(Rectangle2D box, boolean filled, boolean round, boolean isTick) {}
+
+    final PdfBackdrop backdrop = new PdfBackdrop();
 
     private final List<Rectangle2D> rules = new ArrayList<>();
     private final List<Small> smalls = new ArrayList<>();
@@ -121,7 +123,9 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
                         && operands.getFirst() instanceof COSName object
                         && getResources().isImageXObject(object)) {
             drawImage(null); // Without decoding it.
-        } else if (!COLOURS.contains(name)) {
+        } else if (COLOURS.contains(name)) {
+            PdfBackdrop.follow(operator, operands, getGraphicsState(), getResources());
+        } else {
             super.processOperator(operator, operands);
         }
     }
@@ -139,7 +143,16 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
     @Override
     public final void drawImage(@Nullable PDImage image) {
         Matrix at = getGraphicsState().getCurrentTransformationMatrix();
-        pictureArea += isHidden() ? 0 : Math.abs(at.getScaleX() * at.getScaleY() - at.getShearX() * at.getShearY());
+        if (!isHidden()) {
+            pictureArea += Math.abs(at.getScaleX() * at.getScaleY() - at.getShearX() * at.getShearY());
+            backdrop.picture(flipped(at.createAffineTransform()
+                    .createTransformedShape(new Rectangle2D.Double(0, 0, 1, 1))
+                    .getBounds2D()));
+        }
+    }
+
+    private static Rectangle2D flipped(Rectangle2D box) {
+        return new Rectangle2D.Double(box.getX(), -box.getMaxY(), box.getWidth(), box.getHeight());
     }
 
     @Override
@@ -197,9 +210,7 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
     public final void clip(int windingRule) {
         Rectangle2D box = path.getBounds2D();
         if (path.getCurrentPoint() != null) {
-            getGraphicsState()
-                    .intersectClippingPath(new GeneralPath(
-                            new Rectangle2D.Double(box.getX(), -box.getMaxY(), box.getWidth(), box.getHeight())));
+            getGraphicsState().intersectClippingPath(new GeneralPath(flipped(box)));
         }
     }
 
@@ -212,6 +223,12 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
 
     @Override
     public final void strokePath() {
+        double width = transformWidth(getGraphicsState().getLineWidth());
+        if (width > THICKEST_RULE) { // Such a line can be a heading's bar.
+            Rectangle2D box = path.getBounds2D();
+            backdrop.paint(new Rectangle2D.Double(
+                    box.getX() - width, box.getY() - width, box.getWidth() + 2 * width, box.getHeight() + 2 * width));
+        }
         paint(false);
     }
 
@@ -222,11 +239,15 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
 
     @Override
     public final void fillAndStrokePath(int windingRule) {
-        paint(false);
+        backdrop.fill(path.getBounds2D(), getGraphicsState(), false);
+        strokePath();
     }
 
     @Override
-    public final void shadingFill(COSName name) {}
+    public final void shadingFill(COSName name) {
+        backdrop.paint(
+                flipped(getGraphicsState().getCurrentClippingPaths().getLast().getBounds2D()));
+    }
 
     private void paint(boolean filled) {
         Rectangle2D box = path.getBounds2D();
@@ -235,6 +256,10 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
                 .filter(edge -> Math.min(edge.getWidth(), edge.getHeight()) < 0.2)
                 .toList();
         boolean isStraight = edges.size() == strokes.size();
+        boolean isSolid = filled && isStraight && curvesInPath == 0 && edges.size() <= 4 && isOpaque(box);
+        if (filled && !isHidden()) {
+            backdrop.fill(box, getGraphicsState(), isSolid);
+        }
         if (isHidden() || rules.size() > MAX_SHAPES || smalls.size() > MAX_SHAPES) {
             endPath();
             return;
@@ -250,7 +275,7 @@ abstract class PdfShapes extends PDFGraphicsStreamEngine {
                     !isStraight && curvesInPath == 0 && strokes.size() <= (filled ? 8 : 2)));
         } else {
             rules.addAll(edges);
-            if (filled && isStraight && curvesInPath == 0 && edges.size() <= 4 && isOpaque(box)) {
+            if (isSolid) {
                 cover(box);
             }
         }

@@ -94,11 +94,11 @@ final class PdfText {
         PDPage page = pdf.getPage(number - 1);
         var drawing = new PdfDrawing(pdf, page, tags.of(page));
         drawing.processPage(page);
-        Set<UnreadContent> lacking = drawing.unread();
+        Set<UnreadContent> lacking = drawing.finish();
         Sheet sheet = drawing.sheet();
         List<String> comments = annotations.addTo(sheet, page, lacking);
         if (!add(layout.of(sheet))) {
-            lacking = Set.of(UnreadContent.BLANK);
+            lacking = Set.of(lacking.contains(UnreadContent.HIDDEN) ? UnreadContent.HIDDEN : UnreadContent.BLANK);
         }
         comments.forEach(this::add);
         lacking.forEach(kind -> tell(kind, number));

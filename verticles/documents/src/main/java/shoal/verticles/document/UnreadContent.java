@@ -9,6 +9,7 @@ enum UnreadContent {
     PICTURE("pictures"),
     HANDWRITING("handwriting or drawings"),
     CHARACTERS("characters that their font does not name"),
+    HIDDEN("text that the page does not show"),
     ATTACHMENT("attached files"),
     DRAWING("charts or drawings"),
     NUMBERING("a way of numbering, for which digits stand"),

@@ -89,6 +89,32 @@ final class PdfTextTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
+        1 g                                                 | false
+        0.99 1 0.98 rg                                      | false
+        0 0 0 0 k                                           | false
+        /DeviceRGB cs 1 1 1 scn                             | false
+        0 0 0.5 rg 60 590 300 40 re f                       | false
+        0 g 60 590 300 40 re f 1 g 65 595 290 30 re f       | false
+        BT 3 Tr ET                                          | false
+        0.8 g                                               | true
+        q 1 g Q                                             | true
+        0 0 0.5 rg 60 590 300 40 re f 1 g                   | true
+        60 590 m 60 650 360 650 360 590 c f 1 g             | true
+        30 w 60 604 m 360 604 l S 1 g                       | true
+        1 g BT 2 Tr ET                                      | true
+        /Pattern cs /P scn                                  | true
+        q 300 0 0 40 60 590 cm BI /W 1 /H 1 /BPC 8 /CS /G ID x EI Q 1 g        | true
+        q 300 0 0 40 60 590 cm BI /W 1 /H 1 /BPC 8 /CS /G ID x EI Q BT 3 Tr ET | true
+        """)
+    void textThatNobodySeesIsLeftOutWithANote(String before, boolean isSeen) {
+        String text =
+                text("BT /F 12 Tf 72 700 Td (Invoice) Tj ET " + before + " BT /F 12 Tf 72 600 Td (approved) Tj ET");
+        assertEquals(isSeen, text.contains("approved"), text);
+        assertEquals(!isSeen, text.contains("text that the page does not show"), text);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
         BT /F 12 Tf 72 700 Td (10) Tj /F 8 Tf 4 Ts (-5) Tj /F 12 Tf 0 Ts ( H) Tj /F 8 Tf -2 Ts (2) Tj ET | 10⁻⁵ H₂
         BT /F 12 Tf 0 1 -1 0 300 100 Tm (up the page) Tj ET                                   | up the page
         BT /F 12 Tf 72 700 Td (bold) Tj 0.3 0 Td (bold) Tj ET                                 | bold
