@@ -78,13 +78,9 @@ public final class HttpDownloadResponse implements AutoCloseable {
         return isEncoded() || header("ETag").startsWith("W/") ? "" : header("ETag");
     }
 
-    /** Whether this range is of the version that was asked for. Some servers ignore If-Range, and send a range of whatever they have. */
+    /** Whether this range is of the version that was asked for. Some servers ignore If-Range, and send a range of whatever they have, so it must name its version. */
     boolean continues(String asked) {
-        return !isEncoded()
-                && (asked.isEmpty()
-                        || validator().isEmpty()
-                        || asked.equals(validator())
-                        || asked.equals(header("Last-Modified")));
+        return !isEncoded() && (asked.isEmpty() || asked.equals(validator()) || asked.equals(header("Last-Modified")));
     }
 
     /** Whether the server ignored {@code Accept-Encoding: identity}. Some label a .gz file so, which is wanted as it is. */

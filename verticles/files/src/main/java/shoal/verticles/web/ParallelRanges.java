@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
@@ -103,6 +103,11 @@ final class ParallelRanges {
         }
     }
 
+    /** No further trial is due. */
+    void giveUp() {
+        connections = 1;
+    }
+
     /** The network was gone, so earlier failures say nothing of the server. */
     void forgetFailures() {
         connections = MOST_CONNECTIONS;
@@ -199,12 +204,8 @@ final class ParallelRanges {
     }
 
     private byte[] read(Version version, long offset, int count, Duration silence) throws IOException {
-        var headers = new HashMap<String, String>();
         String range = offset + "-" + (offset + count - 1);
-        headers.put("Range", "bytes=" + range);
-        if (!version.validator.isEmpty()) {
-            headers.put("If-Range", version.validator);
-        }
+        Map<String, String> headers = new ResumableDownload.Resume(offset, version.validator).headers(range);
         try (HttpDownloadResponse response = remote.get(headers, silence)) {
             if (response.status() != 206
                     || !response.header("Content-Range").equals("bytes " + range + "/" + version.size)

@@ -4,10 +4,11 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.ByteBuffer;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -22,6 +23,7 @@ public final class ResumableDownload {
     /** The most consecutive attempts that may bring no new byte, unless the job waits for the network. */
     public static final int ATTEMPTS = 6;
 
+    private static final int DOUBTED_REFUSALS = 3;
     private static final int BUFFER_BYTES = 1 << 18;
     private static final long WRITE_NANOS = 50_000_000;
     private static final Pattern CONTENT_RANGE = Pattern.compile("bytes (\\d{1,18})-(\\d{1,18})/(\\d{1,18}|\\*)");
@@ -39,6 +41,11 @@ public final class ResumableDownload {
     private final Target target;
     private final long startNanos = System.nanoTime();
     private @Nullable HashingFileAppender file;
+    private @Nullable PausedStream paused;
+
+    /** A server goes on counting cancelled connections for a moment, so its next refusals are not final. */
+    private int doubtedRefusals;
+
     private long received;
     private boolean boundsRanges;
 
@@ -48,7 +55,14 @@ public final class ResumableDownload {
      * @param offset less than the file's size, so that the range is never empty
      * @param validator for If-Range; empty where the address itself fixes the content
      */
-    public record Resume(long offset, String validator) {}
+    public record Resume(long offset, String validator) {
+        /** With a date in If-Range, a server may leave the date out of its answer. One that ignores If-Range would then pass. */
+        Map<String, String> headers(String range) {
+            return validator.startsWith("\"")
+                    ? Map.of("Range", "bytes=" + range, "If-Range", validator)
+                    : Map.of("Range", "bytes=" + range);
+        }
+    }
 
     /** The owner of the partial file. */
     public interface Target {
@@ -123,7 +137,7 @@ public final class ResumableDownload {
             while (true) {
                 long before = received;
                 try {
-                    if (attempt()) {
+                    if (attemptOrFallBack()) {
                         return received;
                     }
                 } catch (IOException failure) {
@@ -145,21 +159,40 @@ public final class ResumableDownload {
         }
     }
 
+    private boolean attemptOrFallBack() throws IOException {
+        try {
+            return attempt();
+        } catch (IOException failure) {
+            if (!RetryPolicy.isPermanent(failure) || failure instanceof FileSystemException) {
+                throw failure;
+            }
+            if (paused instanceof PausedStream first && file instanceof HashingFileAppender into) {
+                paused = null;
+                try (first) {
+                    ranges.giveUp();
+                    receive(
+                            first.from(into.length(), _ -> target.progress(into.length(), into.size())),
+                            into,
+                            first.end());
+                }
+                return finishIfWhole(into);
+            }
+            throw doubtedRefusals-- > 0 ? new IOException(failure.getMessage(), failure) : failure;
+        }
+    }
+
     /** Returns false if another request must follow: for the next range, or because the target has found earlier bytes to resume from. */
     private boolean attempt() throws IOException {
         Resume resume = target.resume();
-        var headers = new HashMap<String, String>();
-        if (resume.offset > 0 || boundsRanges) {
-            headers.put(
-                    "Range", "bytes=" + resume.offset + "-" + (boundsRanges ? resume.offset + RANGE_BYTES - 1 : ""));
-            if (!resume.validator.isEmpty()) {
-                headers.put("If-Range", resume.validator);
-            }
-        }
-        try (HttpDownloadResponse response = remote.get(headers, timeout)) {
+        Map<String, String> headers = resume.offset > 0 || boundsRanges
+                ? resume.headers(resume.offset + "-" + (boundsRanges ? resume.offset + RANGE_BYTES - 1 : ""))
+                : Map.of();
+        HttpDownloadResponse response = null;
+        try {
+            response = remote.get(headers, timeout);
             boolean isRange = response.status() == 206;
             if (isRange && resume.offset > 0 && !response.continues(resume.validator)) {
-                throw discard("the file there has changed");
+                throw discard("the file there has changed, or its server does not tell");
             }
             target.inspect(response);
             if (!target.resume().equals(resume)) {
@@ -171,6 +204,7 @@ public final class ResumableDownload {
             }
             long size = target.accept(
                     offset, isRange ? sizeOfWhole(response, offset) : response.length(), response.validator());
+            closePaused();
             HashingFileAppender into = file != null ? file : new HashingFileAppender(target.partial(), offset);
             file = into;
             if (size >= 0 && into.size() < 0) {
@@ -178,26 +212,18 @@ public final class ResumableDownload {
             }
             long end = isRange && boundsRanges ? endOfRange(response) : Long.MAX_VALUE;
             if (receive(response.body(), into, end)) {
-                response.close();
+                var first = new PausedStream(response, into.length(), end);
+                paused = first;
+                response = null;
+                doubtedRefusals = DOUBTED_REFUSALS;
                 ranges.copy(rest(into), size, bytes -> {
                     received += bytes.length;
                     into.append(bytes, bytes.length);
                     target.progress(into.length(), size);
+                    first.keepOpen(into.length());
                 });
-                if (into.length() != size) {
-                    return false;
-                }
             }
-            if (into.length() != into.size()) {
-                if (target.resume().offset() != into.length()) {
-                    throw new PermanentFailureException(
-                            WebAddress.shown(address)
-                                    + " gives the file only in ranges, without an ETag or a date to tell its version. Use another server.");
-                }
-                return false;
-            }
-            into.finish(hashed -> target.hashing(hashed, into.size()));
-            return true;
+            return finishIfWhole(into);
         } catch (HttpStatusException failure) {
             if (failure.status() == 400 && !boundsRanges) {
                 boundsRanges = true;
@@ -207,6 +233,31 @@ public final class ResumableDownload {
         } catch (ZipException damaged) {
             throw new PermanentFailureException(WebAddress.shown(address)
                     + " comes with Content-Encoding: gzip, but is no valid gzip. Use another server.");
+        } finally {
+            if (response != null) {
+                response.close();
+            }
+        }
+    }
+
+    private boolean finishIfWhole(HashingFileAppender into) throws IOException {
+        if (into.length() == into.size()) {
+            closePaused();
+            into.finish(hashed -> target.hashing(hashed, into.size()));
+            return true;
+        }
+        if (target.resume().offset() != into.length()) {
+            throw new PermanentFailureException(
+                    WebAddress.shown(address)
+                            + " gives the file only in ranges, without an ETag or a date to tell its version. Use another server.");
+        }
+        return false;
+    }
+
+    private void closePaused() {
+        if (paused != null) {
+            paused.close();
+            paused = null;
         }
     }
 
@@ -260,7 +311,6 @@ public final class ResumableDownload {
             if (bytesPerSecond > 0) {
                 LockSupport.parkNanos((long) (1e9 * received / bytesPerSecond) - (System.nanoTime() - startNanos));
             } else if (ranges.areDue(into.length(), into.size())
-                    && address.getRawQuery() == null // A signature may expire, which only the open stream outlives.
                     && target.resume().offset() > 0
                     && ranges.areOffered(rest(into), into.size())) {
                 return true;
@@ -294,6 +344,7 @@ public final class ResumableDownload {
     }
 
     private void closeFile() throws IOException {
+        closePaused();
         if (file != null) {
             file.close();
             file = null;

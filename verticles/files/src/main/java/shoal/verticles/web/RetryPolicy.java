@@ -109,7 +109,7 @@ public final class RetryPolicy {
         }
     }
 
-    private static boolean isPermanent(IOException failure) {
+    static boolean isPermanent(IOException failure) {
         return failure instanceof PermanentFailureException
                 || failure instanceof FileSystemException
                 || (failure instanceof HttpStatusException status && !status.isTransient());

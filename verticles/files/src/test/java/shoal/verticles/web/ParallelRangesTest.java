@@ -44,7 +44,6 @@ final class ParallelRangesTest {
     @TempDir
     private Path directory;
 
-    private String path = "/f";
     private int gain = 10;
     private long cancelledAt = Long.MAX_VALUE;
     private long nanos;
@@ -112,7 +111,7 @@ final class ParallelRangesTest {
         };
         var client = new HttpDownloadClient(Map.of(), BearerTokens.NONE);
         long travelled = new ResumableDownload(
-                        client, URI.create(server.endpoint() + path), Duration.ofSeconds(30), 0, target, () -> nanos)
+                        client, URI.create(server.endpoint() + "/f"), Duration.ofSeconds(30), 0, target, () -> nanos)
                 .run(new RetryPolicy(ResumableDownload.ATTEMPTS, pauses::add, _ -> {}));
         assertArrayEquals(FILE, Files.readAllBytes(target.partial()));
         assertArrayEquals(FILE, hashed.toByteArray());
@@ -152,11 +151,23 @@ final class ParallelRangesTest {
     }
 
     @Test
-    void aSignedAddressKeepsItsFirstConnection() throws IOException {
-        path = "/f?Expires=600";
+    void aLinkThatExpiresIsReadToItsEndByTheFirstConnection() throws IOException {
         serve(_ -> false);
+        LocalHub.Fault valid = server.fault;
+        server.fault = exchange -> server.requests.size() > 20
+                ? LocalHub.status(exchange, 410, "Server", "expired")
+                : valid.answer(exchange);
         assertEquals(FILE.length, download());
-        assertEquals(1, server.requests.size());
+        assertEquals(List.of(), pauses);
+    }
+
+    @Test
+    void aRangeThatNamesNoVersionIsNeverAppended() throws IOException {
+        serve(exchange -> {
+            exchange.getResponseHeaders().remove("ETag");
+            return LocalHub.range(exchange, new byte[FILE.length]);
+        });
+        assertEquals(FILE.length, download());
     }
 
     @Test
