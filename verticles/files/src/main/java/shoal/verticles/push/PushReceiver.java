@@ -44,6 +44,7 @@ final class PushReceiver {
 
     private @Nullable Metainfo file;
     private String name = "";
+    private boolean mayReplace;
     private BitSet verified = new BitSet();
     private long unverifiedBytes;
     private boolean busy;
@@ -98,6 +99,7 @@ final class PushReceiver {
                     }
                     file = begun.metainfo();
                     name = taken.name();
+                    mayReplace = taken.mayReplace();
                     verified = begun.verified().toBitSet();
                     stream.send(new Frame.Holding(
                             begun.piecesRoot(), ByteBuffer.wrap(begun.verified().toBytes())));
@@ -105,7 +107,8 @@ final class PushReceiver {
                 });
     }
 
-    private record Offer(StoredFile begun, String name) {}
+    /** @param mayReplace whether its own name calls it a version of the stored one, as {@code push.namePattern} reads it */
+    private record Offer(StoredFile begun, String name, boolean mayReplace) {}
 
     private Offer begin(byte[] info, byte[] layer) throws IOException {
         Metainfo offered = Metainfo.ofInfo(info, layer);
@@ -118,13 +121,26 @@ final class PushReceiver {
             throw new MalformedException("'" + wantedName + "' is no name for a file to seed; it must "
                     + (wantedName.startsWith(".") ? "not begin with a dot" : "end with .gguf"));
         }
+        boolean isVersion = !wantedName.equals(offered.name());
+        requirePlace(offered.piecesRoot(), wantedName, isVersion);
         Metainfo renamed = offered.named(wantedName);
         store.hold(offered.piecesRoot(), USE);
         try {
-            return new Offer(store.begin(renamed), wantedName);
+            return new Offer(store.begin(renamed), wantedName, isVersion);
         } catch (IOException | RuntimeException failure) {
             store.release(offered.piecesRoot(), USE);
             throw failure;
+        }
+    }
+
+    /** All models that are split have the same names for their files. */
+    private void requirePlace(Hash256 root, String wantedName, boolean isVersion) {
+        if (!isVersion
+                && Files.exists(directory.resolve(wantedName))
+                && store.find(root).filter(StoredFile::isWhole).isEmpty()) {
+            throw new MalformedException(
+                    "the rendezvous has another file called " + wantedName
+                            + ", which stays. Give yours another name, as shoal split --prefix does, or delete that one there.");
         }
     }
 
@@ -182,7 +198,10 @@ final class PushReceiver {
         vertx.executeBlocking(
                         () -> {
                             Files.createDirectories(directory);
-                            return store.finish(known.piecesRoot(), directory.resolve(name));
+                            synchronized (store) { // Another push may have taken the name meanwhile.
+                                requirePlace(known.piecesRoot(), name, mayReplace);
+                                return store.finish(known.piecesRoot(), directory.resolve(name));
+                            }
                         },
                         false)
                 .onFailure(this::refuse)

@@ -44,6 +44,10 @@ public final class ModelSplitter {
         try (ModelFile file = ModelFile.open(whole)) {
             Hash256 root = hasher.hash(whole).piecesRoot();
             SplitPlan plan = SplitPlanner.plan(file.header(), root, name, Files.size(whole), shards);
+            requireOwn(directory.resolve(prefix + "vocabulary.gguf"), root);
+            for (SplitPlan.Shard shard : plan.shards()) {
+                requireOwn(directory.resolve(prefix + "shard-" + shard.index() + ".gguf"), root);
+            }
             var written = new ArrayList<SplitPlan.ShardFile>();
             for (SplitPlan.Shard shard : plan.shards()) {
                 String shardName = prefix + "shard-" + shard.index() + ".gguf";
@@ -61,6 +65,23 @@ public final class ModelSplitter {
                 Files.deleteIfExists(whole);
             }
         }
+    }
+
+    /** Only what an earlier split of the same model has written is replaced. */
+    private static void requireOwn(Path target, Hash256 root) throws IOException {
+        try {
+            if (!Files.exists(target)
+                    || headers(List.of(target))
+                            .getFirst()
+                            .requiredText(ShardKeys.MODEL_ROOT)
+                            .equals(root.toHex())) {
+                return;
+            }
+        } catch (MalformedException noShard) {
+            // It is somebody's own file.
+        }
+        throw new IOException(
+                target + " belongs to another model, and stays. Choose another --out or a --prefix, or delete it.");
     }
 
     /** The model as one file: itself, or what a split set makes, written beside the shards to be. */

@@ -617,6 +617,19 @@ class SwarmCommandsTest {
             assertEquals(0, again.path("sent").asInt());
             JsonNode fetched = fetch("a", "other.gguf", "--from", to);
             assertEquals(70_000, bytes(fetched, "peers"));
+            Files.write(second, Arrays.copyOf(bytes, 80_000));
+            refused(
+                    "has another file called other.gguf",
+                    "push",
+                    "--to",
+                    to,
+                    "--identity",
+                    key.toString(),
+                    second.toString());
+            assertEquals(70_000, Files.size(seeds.resolve("other.gguf")));
+            Path newer = Files.copy(second, directory.resolve("shard-v3-3.gguf"));
+            run("push", "--to", to, "--identity", key.toString(), "--json", newer.toString());
+            assertEquals(80_000, Files.size(seeds.resolve("shard-3.gguf")));
             refused(
                     "this key may not push here. Add ",
                     "push",
