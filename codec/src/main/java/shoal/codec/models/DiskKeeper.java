@@ -34,9 +34,6 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
 
         /** Of a model that had it. That name's entry tells later why it has left the list. */
         String name();
-
-        /** None if this machine has only what it fetched from members. */
-        List<String> paths();
     }
 
     public sealed interface Input {
@@ -52,6 +49,7 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
         /**
          * @param kept the files of the models that stay loaded
          * @param pulling the names of this machine's running pulls, as {@link ModelName#plain} gives them
+         * @param usedByPulls the files that those may share, or whose safetensors they may
          * @param loaded the files of which layers are in this machine's memory
          */
         record Looked(
@@ -60,6 +58,7 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
                 boolean isOwner,
                 List<? extends Claim> claims,
                 Set<String> pulling,
+                Set<Hash256> usedByPulls,
                 Set<Hash256> loaded)
                 implements Input {}
 
@@ -215,7 +214,7 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
                     chores.add(new Chore.Restore(entry, files));
                 }
                 if (entry.sourcesFreed()) {
-                    addIf(disk.pulling.isEmpty(), new Chore.FreeSources(files.root()));
+                    addIf(!disk.usedByPulls.contains(files.root()), new Chore.FreeSources(files.root()));
                 }
             }
         }
@@ -274,7 +273,7 @@ public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Ef
         } else if (disk.list.listed().stream()
                 .anyMatch(entry -> entry.files() == null && (wasOfUp || entry.equals(last)))) {
             return; // It may be listed again once the owner has hashed it, which the list's next change will tell.
-        } else if (disk.loaded.contains(claim.root()) || !claim.paths().isEmpty() && !disk.pulling.isEmpty()) {
+        } else if (disk.loaded.contains(claim.root()) || disk.usedByPulls.contains(claim.root())) {
             isDone = false; // A pull claims its files last, and may share them or their safetensors with this model.
         } else {
             chores.add(new Chore.StopFetching(claim.root()));

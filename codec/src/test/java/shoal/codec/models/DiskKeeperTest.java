@@ -29,13 +29,13 @@ class DiskKeeperTest {
 
     private final DiskKeeper keeper = new DiskKeeper(0);
 
-    private record File(Hash256 root, String name, List<String> paths) implements DiskKeeper.Claim {}
+    private record File(Hash256 root, String name) implements DiskKeeper.Claim {}
 
     /** Returns the kinds of the turn's chores. */
     private String turn(ModelList list, boolean isOwner, Set<Hash256> loaded, boolean succeeds) {
         assertEquals(List.of(new DiskKeeper.Effect.Look()), keeper.handle(new DiskKeeper.Input.Hurry(), LATER_NANOS));
         var looked = new DiskKeeper.Input.Looked(
-                list, Set.of("a.gguf"), isOwner, List.of(new File(ROOT, "a.gguf", List.of())), Set.of(), loaded);
+                list, Set.of("a.gguf"), isOwner, List.of(new File(ROOT, "a.gguf")), Set.of(), Set.of(), loaded);
         List<DiskKeeper.Chore> chores =
                 ((DiskKeeper.Effect.Work) keeper.handle(looked, LATER_NANOS).getFirst()).chores();
         keeper.handle(new DiskKeeper.Input.Worked(succeeds ? Set.of() : Set.copyOf(chores)), LATER_NANOS);

@@ -198,6 +198,7 @@ final class SimDisk {
                         false,
                         List.copyOf(stored.files.values()),
                         pulls.runningNames(),
+                        Set.of(),
                         Set.of()));
             case DiskKeeper.Effect.Work(List<DiskKeeper.Chore> chores) -> {
                 chores.forEach(this::work);

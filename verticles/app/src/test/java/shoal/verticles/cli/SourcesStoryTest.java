@@ -13,9 +13,11 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -49,6 +51,9 @@ final class SourcesStoryTest {
     private Testbed testbed;
     private Computer desk;
 
+    /** A download stalls before its last byte until this is complete. */
+    private volatile CompletableFuture<Void> lastBytes = CompletableFuture.completedFuture(null);
+
     @BeforeEach
     void begin() throws IOException {
         server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
@@ -67,7 +72,10 @@ final class SourcesStoryTest {
                 } else {
                     downloads.add(exchange.getRequestURI().toString());
                     exchange.sendResponseHeaders(200, file.length);
-                    exchange.getResponseBody().write(file);
+                    exchange.getResponseBody().write(file, 0, file.length - 1);
+                    exchange.getResponseBody().flush();
+                    lastBytes.join();
+                    exchange.getResponseBody().write(file[file.length - 1]);
                 }
             }
         });
@@ -82,6 +90,7 @@ final class SourcesStoryTest {
 
     @AfterEach
     void end() {
+        lastBytes.complete(null);
         server.stop(0);
         hub.close();
         testbed.close();
@@ -126,6 +135,47 @@ final class SourcesStoryTest {
         assertEquals("Be brief.", show(web + law).path("system").asString());
         assertEquals(2, desk.get("/v1/shoal/models").path("models").size());
         assertFalse((desk.command("list", "--json") + desk.said()).contains("SECRET"));
+    }
+
+    private Run stalledUpdate(String path, int variant) throws Exception {
+        lastBytes = new CompletableFuture<>();
+        int before = downloads.size();
+        files.put(path, Checkout.variant(variant));
+        Run pull = desk.start("pull", web + path);
+        Testbed.await(() -> downloads.size() > before, pull::said);
+        return pull;
+    }
+
+    private boolean hasFile(String start) throws IOException {
+        try (Stream<Path> all = Files.walk(desk.home)) {
+            return all.anyMatch(file -> file.getParent().endsWith("downloads")
+                    && file.getFileName().toString().startsWith(start));
+        }
+    }
+
+    @Test
+    void whatHappensDuringAnUpdateIsKeptOrFailsIt() throws Exception {
+        files.put("/team.gguf", Checkout.variant(1));
+        files.put("/old.gguf", Checkout.variant(2));
+        desk.up().awaitStart();
+        desk.command("pull", web + "/team.gguf", web + "/old.gguf");
+        String first = digest(web + "/team.gguf");
+
+        Run update = stalledUpdate("/team.gguf", 3);
+        desk.command("cp", web + "/team.gguf", web + "/team.gguf", "--system", "Be brief.");
+        assertTrue(hasFile("old-"));
+        desk.command("rm", web + "/old.gguf");
+        Testbed.await(() -> !hasFile("old-"), () -> "a stalled pull keeps another model's file");
+        lastBytes.complete(null);
+        update.awaitSuccess();
+        assertNotEquals(first, digest(web + "/team.gguf"));
+        assertEquals("Be brief.", show(web + "/team.gguf").path("system").asString());
+
+        desk.command("cp", web + "/team.gguf", "other");
+        update = stalledUpdate("/team.gguf", 4);
+        desk.command("cp", "other", web + "/team.gguf");
+        assertNotEquals(0, update.awaitExit());
+        assertTrue(update.said().contains("changed that name meanwhile"), update::said);
     }
 
     @Test
@@ -222,6 +272,25 @@ final class SourcesStoryTest {
         assertFalse(Files.exists(disk), "nothing is written where the disk belongs");
         Files.move(unplugged, disk);
         testbed.await(() -> answers(ON_HUB));
+    }
+
+    @Test
+    void ownFilesAnswerAfterARestoreOfWhatTheManualLists() throws Exception {
+        Path store = directory.resolve("store");
+        Path own = Files.write(directory.resolve("own.gguf"), Checkout.variant(1));
+        desk.up("--store=" + store).awaitStart().command("pull", own.toString(), "--store=" + store);
+        desk.command("down", "--store=" + store);
+        desk.machine().awaitExit();
+        try (Stream<Path> all = Files.walk(store)) {
+            for (Path file : all.filter(each -> !Files.isDirectory(each)).toList()) {
+                if (!file.startsWith(store.resolve("swarms"))
+                        && !file.toString().matches(".*(swarm\\.json|settings\\.json|\\.pem)")) {
+                    Files.delete(file);
+                }
+            }
+        }
+        desk.up("--store=" + store).awaitStart();
+        assertTrue(answers("own.gguf"), testbed::said);
     }
 
     @Test

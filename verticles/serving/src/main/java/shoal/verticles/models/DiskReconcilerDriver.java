@@ -226,7 +226,7 @@ final class DiskReconcilerDriver {
                                 .flatMap(shard -> shard.files().stream())
                                 .collect(Collectors.toSet()))
                         .otherwise(Set.of()));
-        return new Input.Looked(list, host.kept(), host.book().isOwner(), claims, pulling, loaded);
+        return new Input.Looked(list, host.kept(), host.book().isOwner(), claims, pulling, usedByPulls(), loaded);
     }
 
     private boolean attempt(Callable<Boolean> work) {
@@ -256,8 +256,8 @@ final class DiskReconcilerDriver {
                     disk.restore(overlay.piecesRoot(), overlay.name());
                 }
             }
-            case Chore.FreeSources _
-            when !pulls.runningNames().isEmpty() -> {
+            case Chore.FreeSources(Hash256 root)
+            when usedByPulls().contains(root) -> {
                 return false;
             }
             case Chore.Free(DiskKeeper.Claim claim)
@@ -306,12 +306,20 @@ final class DiskReconcilerDriver {
 
     /** The turn's earlier chores may have hashed for minutes, and a pull may have begun or ended since its look. */
     private boolean isWantedAgain(DiskKeeper.Claim claim) {
-        Set<String> pulling = pulls.runningNames();
-        return pulling.contains(ModelName.plain(claim.name()))
-                || !claim.paths().isEmpty() && !pulling.isEmpty()
+        return pulls.runningNames().contains(ModelName.plain(claim.name()))
+                || usedByPulls().contains(claim.root())
                 || listedFiles()
                         .flatMap(files -> files.all().stream())
                         .anyMatch(file -> file.piecesRoot().equals(claim.root()));
+    }
+
+    private Set<Hash256> usedByPulls() {
+        Set<String> pulling = pulls.runningNames();
+        return disk.claims().stream()
+                .filter(claim -> pulling.contains(ModelName.plain(claim.name()))
+                        || claim.files().stream().anyMatch(pulls::mayUse))
+                .map(LocalModelFiles.Claim::root)
+                .collect(Collectors.toSet());
     }
 
     private void tellWebSeeds() {

@@ -103,7 +103,9 @@ final class LocalModelFiles {
         this.bus = bus;
         this.book = book;
         this.variables = variables;
-        claimsFile = book.folder().resolve("files.json").toAbsolutePath();
+        claimsFile = new SwarmSwitchMigration(
+                        Objects.requireNonNull(book.folder().toAbsolutePath().getParent()))
+                .claimsFile();
         claims = new PersistentJsonList<>(claimsFile, Claim[].class);
         pulled = new PersistentJsonList<>(book.folder().resolve("pulled.json"), Pulled[].class);
         sources = new PersistentJsonList<>(book.folder().resolve("sources.json"), PulledSource[].class);

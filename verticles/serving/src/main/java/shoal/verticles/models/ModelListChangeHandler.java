@@ -1,9 +1,12 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
@@ -46,7 +49,7 @@ record ModelListChangeHandler(
         switch (order) {
             case ModelChangeRequest.Pull pull -> pull(pull, survey);
             case ModelChangeRequest.Delete delete -> delete(delete, survey);
-            case ModelChangeRequest.Copy copy -> copy(copy);
+            case ModelChangeRequest.Copy copy -> copy(copy, survey);
         }
         disks.survey();
     }
@@ -123,6 +126,11 @@ record ModelListChangeHandler(
                 ? null
                 : pulls.begin(name, host.withHubToken(order.hubToken()));
         var step = Progress.step(Pulls.BEGINNING);
+        var stamps = new HashSet<Long>();
+        before.pullsOf(name.shown()).forEach(each -> stamps.add(each.pull().stamp()));
+        if (own != null) {
+            stamps.add(own.note().stamp());
+        }
         while (true) {
             boolean isHeard = order.progress().test(step);
             if (own != null) {
@@ -146,6 +154,7 @@ record ModelListChangeHandler(
                 throw new CommandException(own.end().join());
             }
             Survey survey = disks.survey();
+            survey.pullsOf(name.shown()).forEach(each -> stamps.add(each.pull().stamp()));
             Survey.Standing now = standing(name.shown(), survey)
                     .orElseThrow(() -> new CommandException("the pull of " + name.shown()
                             + (survey.list()
@@ -155,6 +164,7 @@ record ModelListChangeHandler(
                                     : " has ended: the model was removed.")));
             switch (now.state()) {
                 case READY -> {
+                    requireResult(name, stamps, before, survey);
                     if (weights(before, name).isPresent()
                             && !weights(before, name).equals(weights(survey, name))) {
                         tell(order, "this replaces the model that was called " + name.shown());
@@ -172,6 +182,17 @@ record ModelListChangeHandler(
                     return;
                 }
             }
+        }
+    }
+
+    /** A later change to its name ends a pull. The name then has a model, but not the one that was asked for. @param stamps of its pulls */
+    private static void requireResult(PullTarget name, Set<Long> stamps, Survey before, Survey after) {
+        ModelEntry now = after.list().find(name.shown()).orElseThrow();
+        if (!stamps.isEmpty()
+                && now.stamp() > Collections.max(stamps)
+                && (now.isCopy() || weights(before, name).equals(weights(after, name)))) {
+            throw new CommandException("the pull of " + name.shown()
+                    + " has ended, since somebody changed that name meanwhile. Pull it again.");
         }
     }
 
@@ -215,7 +236,7 @@ record ModelListChangeHandler(
         keeper.tidy();
     }
 
-    private void copy(ModelChangeRequest.Copy order) throws IOException {
+    private void copy(ModelChangeRequest.Copy order, Survey survey) throws IOException {
         // Ollama's command adds the tag.
         String name = PullTarget.checked(order.name()).replaceFirst(":latest$", "");
         ModelEntry original = described(order.original());
@@ -232,7 +253,13 @@ record ModelListChangeHandler(
             }
             DisplacedModels.keep(
                     host, name, files.root(), disks::survey, order.overlays().notes());
-            ModelEntry copy = ModelEntry.of(name, book.stampFor(name), original.source(), preset, files);
+            // A change under the model's own name counts as made before a running update, which then keeps it.
+            boolean isUpdated = name.equals(original.name())
+                    && survey.pullsOf(name).stream()
+                            .anyMatch(
+                                    each -> !each.pull().failed() && each.pull().stamp() > original.stamp() + 1);
+            long stamp = isUpdated ? original.stamp() + 1 : book.stampFor(name);
+            ModelEntry copy = ModelEntry.of(name, stamp, original.source(), preset, files);
             // A model that is changed under its own name stays that of its address.
             book.put(
                     name.equals(original.name()) && original.state() == ModelEntry.State.PULLED

@@ -1,6 +1,7 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -161,6 +162,11 @@ final class PullDriver {
                         && pulls.runningNames().contains(ModelName.plain(name.shown())))
                 .map(PullTarget::shown)
                 .findFirst();
+    }
+
+    /** Whether a running pull may take this file, or what it was converted from, as it lies. */
+    synchronized boolean mayUse(Path file) {
+        return all.values().stream().anyMatch(pull -> !pull.end().isDone() && pull.mayUse(file));
     }
 
     synchronized Set<String> runningNames() {

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.codec.models.Pulls;
@@ -33,6 +34,7 @@ final class PullHandle implements ResolveListener {
     private final Queue<String> untold = new ConcurrentLinkedQueue<>();
     private final Set<Object> followers = ConcurrentHashMap.newKeySet();
     private volatile Note note;
+    private volatile Predicate<Path> uses = _ -> true;
     private volatile long unfinishedBytes;
     private volatile long busyNanos = System.nanoTime();
     private volatile boolean cancelled;
@@ -85,6 +87,15 @@ final class PullHandle implements ResolveListener {
         if (cancelled) {
             throw new CancellationException();
         }
+    }
+
+    /** Until its source is known, a pull may use any file that is here. */
+    boolean mayUse(Path file) {
+        return uses.test(file);
+    }
+
+    void usesOnly(Predicate<Path> files) {
+        uses = files;
     }
 
     void followedBy(Object client, boolean listens) {

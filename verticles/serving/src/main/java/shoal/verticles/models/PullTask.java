@@ -52,7 +52,7 @@ final class PullTask {
     private final String file;
 
     /** The entry that has the name now, if that is an earlier pull of it; else null. */
-    private final @Nullable ModelEntry earlier;
+    private @Nullable ModelEntry earlier;
 
     private List<PulledSource.Version> versions = List.of();
     private String publishedProjector = "";
@@ -72,7 +72,11 @@ final class PullTask {
         resolver = ModelResolver.forClients(host.variables(), pull);
         name = pull.note().name();
         file = ModelEntry.fileOf(name.shown(), pull.note().stamp());
-        earlier = host.list()
+        earlier = listed();
+    }
+
+    private @Nullable ModelEntry listed() {
+        return host.list()
                 .find(name.shown())
                 .filter(entry -> entry.isListed() && entry.files() != null)
                 .orElse(null);
@@ -93,6 +97,7 @@ final class PullTask {
         }
         ModelPreset published = isElsewhere ? ModelPreset.NONE : resolver.preset(name.typed());
         ModelPreset preset = published;
+        earlier = listed(); // It may have got a system prompt during the download.
         // Another folder's file of the same name is another model.
         if (earlier != null
                 && earlier.files() instanceof ModelFiles before
@@ -168,6 +173,7 @@ final class PullTask {
 
     private ModelFiles fromWeb() throws IOException {
         var source = WebSource.of(name, host.variables(), origins);
+        pull.usesOnly(_ -> false);
         int count = source.parts().size();
         Path downloads = host.disk().downloads();
         host.disk().requireLinks(downloads);
@@ -246,6 +252,12 @@ final class PullTask {
                 earlier == null ? name.typed() : ModelUpdateCheck.withEarlierType(resolver, name.typed(), earlier);
         ModelPreview preview = resolver.preview(source);
         requireRunnable(preview.header());
+        // A repository's downloads and their conversions lie in folders of the same name.
+        for (Path folder : preview.path()) {
+            if (folder.toString().startsWith("models--")) {
+                pull.usesOnly(other -> other.toString().contains(folder.toString()));
+            }
+        }
         // A mirror's address may hold a login, which is not for the members.
         List<ModelFiles.Origin> parts = preview.isConverted()
                 ? List.of()

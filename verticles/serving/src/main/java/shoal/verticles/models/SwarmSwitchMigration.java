@@ -34,6 +34,7 @@ import shoal.verticles.store.StoredFile;
 public record SwarmSwitchMigration(Path store) {
     private static final String TO_BRING = "to-bring";
     private static final String BROUGHT = "brought";
+    private static final String CLAIMS = "swarms/files.json";
 
     private Path note(String name) {
         return store.resolve("models").resolve(name);
@@ -46,7 +47,17 @@ public record SwarmSwitchMigration(Path store) {
 
     /** Whether the store has had a swarm's models. */
     public boolean hasHistory() {
-        return Files.exists(note("files.json"));
+        return Files.exists(store.resolve(CLAIMS)) || Files.exists(note("files.json"));
+    }
+
+    /** Says where the models' files lie, which no pull could find again. So it stands among the records that a backup has. Up to 0.7 it lay with the caches. */
+    Path claimsFile() throws IOException {
+        Path file = store.resolve(CLAIMS).toAbsolutePath();
+        if (Files.exists(note("files.json"))) {
+            Files.createDirectories(file.getParent());
+            Files.move(note("files.json"), file, StandardCopyOption.ATOMIC_MOVE);
+        }
+        return file;
     }
 
     /** The swarm gets the machine's own models once it has told which names are taken. Each is brought once, so its removal stays. */
@@ -109,7 +120,7 @@ public record SwarmSwitchMigration(Path store) {
                 .flatMap(files -> files.all().stream())
                 .map(Frame.FileEntry::piecesRoot)
                 .collect(Collectors.toSet());
-        var claims = new PersistentJsonList<>(note("files.json"), LocalModelFiles.Claim[].class);
+        var claims = new PersistentJsonList<>(claimsFile(), LocalModelFiles.Claim[].class);
         boolean hasMoved = false;
         try (ModelFileStore files = ModelFileStore.open(LocalSwarmRecords.files(store), BlockHasher.plain())) {
             for (LocalModelFiles.Claim claim : claims.all()) {
