@@ -204,6 +204,7 @@ public record ModelName(String typed) {
 
     /** The same text for names that {@link #areSame}. */
     public static String plain(String name) {
-        return name.toLowerCase(Locale.ROOT).replaceFirst(":latest$", "");
+        String lower = name.toLowerCase(Locale.ROOT);
+        return lower.endsWith(":latest") ? lower.substring(0, lower.length() - ":latest".length()) : lower;
     }
 }

@@ -1,26 +1,58 @@
 package shoal.codec.residency;
 
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.ControlPlane;
 import shoal.codec.member.MachineNames;
 import shoal.codec.member.Member;
 import shoal.codec.models.SwarmModel;
 
-/**
- * The machines and models that a swarm has, by its roster and its list. A role has {@link #NONE}.
- *
- * @param isOwner whether this machine owns the swarm
- * @param isPrivate whether members lack the presets' texts, and so cannot own an answer
- * @param models those that stay loaded come first
- */
-public record Inventory(List<Member> members, boolean isOwner, boolean isPrivate, List<SwarmModel> models)
-        implements ResidencyInput {
+/** The machines and models that a swarm has, by its roster and its list. A role has {@link #NONE}. */
+public final class Inventory implements ResidencyInput {
     public static final Inventory NONE = new Inventory(List.of(), true, false, List.of());
 
+    private final List<Member> members;
+    private final boolean isOwner;
+    private final boolean isPrivate;
+    private final List<SwarmModel> models;
+
+    /** A listing asks for each model, and a list may have hundreds. */
+    private final Map<String, SwarmModel> byFile = new HashMap<>();
+
+    public Inventory(List<Member> members, boolean isOwner, boolean isPrivate, List<SwarmModel> models) {
+        this.members = members;
+        this.isOwner = isOwner;
+        this.isPrivate = isPrivate;
+        this.models = models;
+        models.forEach(model -> byFile.putIfAbsent(model.servedFile(), model));
+    }
+
+    public List<Member> members() {
+        return members;
+    }
+
+    /** Whether this machine owns the swarm. */
+    public boolean isOwner() {
+        return isOwner;
+    }
+
+    /** Whether members lack the presets' texts, and so cannot own an answer. */
+    public boolean isPrivate() {
+        return isPrivate;
+    }
+
+    /** Those that stay loaded come first. */
+    public List<SwarmModel> models() {
+        return models;
+    }
+
     public Optional<SwarmModel> model(String file) {
-        return models.stream().filter(model -> model.servedFile().equals(file)).findFirst();
+        return Optional.ofNullable(byFile.get(file));
     }
 
     public Optional<Member> member(NodeId machine) {
@@ -44,5 +76,20 @@ public record Inventory(List<Member> members, boolean isOwner, boolean isPrivate
     /** As {@link ControlPlane#isLarge}. */
     public boolean isLarge() {
         return ControlPlane.isLarge(members.size());
+    }
+
+    @Override
+    public boolean equals(@Nullable Object any) {
+        return any == this
+                || any instanceof Inventory other
+                        && members.equals(other.members)
+                        && isOwner == other.isOwner
+                        && isPrivate == other.isPrivate
+                        && models.equals(other.models);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(members, isOwner, isPrivate, models);
     }
 }

@@ -87,6 +87,9 @@ public final class Routing {
         if (name.isEmpty() || name.equals("default")) {
             return byDefault(swarm);
         }
+        if (new ModelName(name).among(swarm.inventory().models()).orElse(null) instanceof SwarmModel listed) {
+            return swarm.model(listed.servedFile());
+        }
         List<ModelCard> all = swarm.models();
         List<ModelCard> meant = new ModelName(name).candidates(all);
         if (meant.size() == 1) {

@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.SwarmModel;
 
@@ -36,29 +37,40 @@ public final class SharedWeights {
 
     /** The file that a request for a model waits for, and whose coordinator gets it. */
     public static String servedAs(SwarmPicture swarm, String file) {
-        List<String> hosts = hosts(swarm.inventory(), file);
-        return staying(swarm, hosts).orElse(hosts.getFirst());
+        return staying(swarm, file)
+                .orElseGet(() -> hosts(swarm.inventory(), file).getFirst());
     }
 
-    /** As {@link SwarmPicture#loadedAs}. */
+    /** As {@link SwarmPicture#loadedAs}. It looks only at the loads, since a listing asks it for each name. */
     public static String loadedAs(SwarmPicture swarm, String file) {
-        List<String> hosts = hosts(swarm.inventory(), file);
-        return staying(swarm, hosts)
-                .or(() -> swarm.loads().stream()
-                        .map(ModelState::file)
-                        .filter(hosts::contains)
-                        .findFirst())
+        return staying(swarm, file)
+                .or(() -> loadsFor(swarm, file).map(ModelState::file).findFirst())
                 .orElse(file);
     }
 
     /** An older machine has each name loaded under its own file. That load serves too, or the two would take turns. */
-    private static Optional<String> staying(SwarmPicture swarm, List<String> hosts) {
-        return hosts.stream()
-                .filter(host -> swarm.loads().stream()
-                        .anyMatch(load -> load.file().equals(host)
-                                && (load.phase() == ModelState.Phase.LOADING
-                                        || load.phase() == ModelState.Phase.LOADED)))
-                .findFirst();
+    private static Optional<String> staying(SwarmPicture swarm, String file) {
+        return loadsFor(swarm, file)
+                .filter(load -> load.phase() == ModelState.Phase.LOADING || load.phase() == ModelState.Phase.LOADED)
+                .flatMap(load -> swarm.inventory().model(load.file()).stream())
+                .min(HOST_FIRST)
+                .map(SwarmModel::servedFile);
+    }
+
+    /** The loads of a model's {@link #hosts}. */
+    private static Stream<ModelState> loadsFor(SwarmPicture swarm, String file) {
+        String shared = swarm.inventory()
+                .model(file)
+                .filter(model -> !model.kept())
+                .map(SharedWeights::digest)
+                .orElse("");
+        return swarm.loads().stream()
+                .filter(load -> load.file().equals(file)
+                        || !shared.isEmpty()
+                                && swarm.inventory()
+                                        .model(load.file())
+                                        .filter(other -> digest(other).equals(shared))
+                                        .isPresent());
     }
 
     private static String digest(SwarmModel model) {

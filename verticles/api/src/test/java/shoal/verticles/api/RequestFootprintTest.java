@@ -120,7 +120,7 @@ final class RequestFootprintTest {
                         arguments(
                                 "/v1/completions",
                                 "small values",
-                                "{'prompt':'a','unknown':" + times(700_000, "{}") + "}")));
+                                "{'prompt':'a','unknown':" + times(175_000, "{}") + "}")));
     }
 
     @ParameterizedTest(name = "{0} {1}")

@@ -34,8 +34,11 @@ public final class JsonBodyParser {
 
     private static final int MAX_DEPTH = 64;
 
-    /** About what a tree takes for an object, a list, a field or a string, however short. */
-    private static final int HEAP_PER_NODE = 80;
+    /**
+     * For an object, a list, a field or a string, however short. The tree and its copy as maps take about 140 bytes, and both wait for the
+     * tokenizer. More than twice that is counted, so that a full budget leaves half of the heap free.
+     */
+    private static final int HEAP_PER_NODE = 320;
 
     /** So many requests are read at once. One takes up to a second, if it is made for that: a schema becomes a grammar there. */
     private static final int READERS = 2;

@@ -247,8 +247,9 @@ public final class RequestPreprocessor {
         return switch (value) {
             case String text -> text.length();
             case JobMessage.Prompt.Text(String text) -> text.length();
-            case JobMessage.Prompt.Chat chat -> charsOf(chat.messages());
-            case Map<?, ?> fields -> charsOf(fields.values());
+            case JobMessage.Prompt.Chat chat ->
+                charsOf(chat.messages()) + charsOf(chat.tools()) + charsOf(chat.responseSchema());
+            case Map<?, ?> fields -> charsOf(fields.keySet()) + charsOf(fields.values());
             case Collection<?> values ->
                 values.stream().mapToLong(RequestPreprocessor::charsOf).sum();
             case null, default -> 0;
