@@ -314,8 +314,10 @@ test("a long conversation goes on, and shows what the model no longer sees", asy
 test("a conversation is deleted", async () => {
   await button("Menu").click();
   page.once("dialog", (dialog) => dialog.accept());
+  const cleared = page.waitForRequest(/me\/clear-cache$/);
   await button("Delete <b>Hello</b>").click();
   await button("Delete <b>Hello</b>").waitFor({ state: "detached" });
+  await cleared;
   await page.reload();
   await page.locator("#conversations li").first().waitFor({ state: "attached" });
   assert.equal(await page.locator("#conversations li").count(), 3);

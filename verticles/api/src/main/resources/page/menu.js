@@ -5,6 +5,7 @@ import { exportAll, exportOne, importAll } from "./backup.js";
 import * as conversations from "./conversations.js";
 import { button, byId, element, iconButton, update } from "./dom.js";
 import { period } from "./format.js";
+import { clearCacheSoon } from "./person.js";
 
 /** @import { Conversation } from "./conversations.js" */
 
@@ -93,6 +94,7 @@ export class Menu {
       drop(id);
       if (isOpen) this.#open("");
       await conversations.remove(id);
+      clearCacheSoon();
       this.show();
     };
     const rename = () => {

@@ -13,6 +13,7 @@ import { load, save } from "./storage.js";
 /** @typedef {{name: ?string, may_manage: boolean, daily_tokens: number, tokens_today: number}} Me */
 
 const REFRESH_MILLIS = 5000;
+const CLEARING_DUE = "clearing-due";
 const NEW_LINK = "Ask whoever runs Shoal for a new link.";
 
 const joinDialog = byId("join-dialog", HTMLDialogElement);
@@ -57,6 +58,7 @@ export function followPerson(onChange) {
     /** @type {import("./machine-choice.js").Origins | undefined} */
     const named = isPersonal() ? await lookUp("v1/shoal/origins") : undefined;
     if (named) remember(named);
+    await clearIfDue();
   });
   keyNews.addEventListener("change", () => {
     me = undefined;
@@ -113,6 +115,22 @@ function show() {
   byId("this-device", HTMLElement).hidden = !isPersonal();
   const holder = byId("copy-key", HTMLElement);
   if (!holder.firstChild) holder.append(copyButton(() => key, "Copy this device's key"));
+}
+
+/** A deleted chat's cache would give its text away, and nothing tells which of this person's it is. The wish outlasts a swarm that is off. */
+export function clearCacheSoon() {
+  save(CLEARING_DUE, "yes");
+  void clearIfDue();
+}
+
+async function clearIfDue() {
+  if (!load(CLEARING_DUE)) return;
+  try {
+    await request("v1/shoal/me/clear-cache", key, undefined, {});
+    save(CLEARING_DUE, null);
+  } catch {
+    // The next refresh tries again.
+  }
 }
 
 async function clearCache() {

@@ -541,7 +541,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             return;
         }
         row.started = false;
-        row.keepsPrefix = row.has(RequestFeature.DISK_PREFIXES)
+        row.keepsPrefix = row.mayBeWritten()
                 && row.request.prompt().size() > Math.max(KvTransferPlanner.LEAST_GAIN, settings.prefixMinTokens());
         dispatcher.submit(row, session);
         accept(row);

@@ -166,9 +166,7 @@ final class ExternalKvCache {
 
     /** A sequence as these stages would keep it on their disks; null if its pages must stay in memory. */
     EngineEffect.@Nullable Prefix onDisk(RequestState row, Scheduler.Request sequence) {
-        return row.has(RequestFeature.DISK_PREFIXES) && !row.isForgotten && host.keptAs() instanceof Arithmetic keptAs
-                ? prefix(sequence, keptAs)
-                : null;
+        return row.mayBeWritten() && host.keptAs() instanceof Arithmetic keptAs ? prefix(sequence, keptAs) : null;
     }
 
     /** Ends the restores. */

@@ -19,6 +19,8 @@ public enum RequestFeature {
     AUDITS,
     /** The answer is in the journal, so that its client can fetch it from another machine. */
     RESUMABLE,
+    /** Its prompt may come from a kept prefix, but none of it is written to a disk. */
+    UNSTORED,
     DISK_PREFIXES,
     KV_REPLICAS,
     DRAFTS,
@@ -39,7 +41,7 @@ public enum RequestFeature {
             case STOP_TOKENS, SEVERAL_CHOICES -> other == RESUMABLE;
             // A stage can vouch only for rows that it has computed, in an order that an auditor can repeat.
             case AUDITS -> other == DISK_PREFIXES || other == KV_REPLICAS || other == INEXACT_HELPERS;
-            case RECEIPT, RESUMABLE, DISK_PREFIXES, KV_REPLICAS, DRAFTS, INEXACT_HELPERS -> false;
+            case RECEIPT, RESUMABLE, UNSTORED, DISK_PREFIXES, KV_REPLICAS, DRAFTS, INEXACT_HELPERS -> false;
         };
     }
 

@@ -102,6 +102,11 @@ final class RequestState {
         return request.id();
     }
 
+    /** Whether its pages may go to a disk. */
+    boolean mayBeWritten() {
+        return has(RequestFeature.DISK_PREFIXES) && !has(RequestFeature.UNSTORED) && !isForgotten;
+    }
+
     boolean has(RequestFeature feature) {
         return features.contains(feature);
     }

@@ -72,16 +72,24 @@ public record Sampling(
      * Makes tokens of the last ones less likely. llama.cpp's definition: a logit above 0 is divided by repeat, another one is
      * multiplied by it; then presence, and frequency for each occurrence, are taken off.
      *
-     * @param lastN how far back, prompt included; -1 for all, 0 for none
+     * @param lastN how far back, prompt included; -1 for all, 0 for none, or {@link #ANSWER}
      */
     public record Penalties(int lastN, float repeat, float frequency, float presence) {
         public static final Penalties NONE = new Penalties(64, 1, 0, 0);
 
+        /** As at OpenAI, frequency and presence count the whole answer and none of the prompt. Repeat has the window of {@link #NONE}. */
+        public static final int ANSWER = -2;
+
         public Penalties {
-            requireRange("last-n of the penalties", lastN, -1, MAX_LAST_N);
+            requireRange("last-n of the penalties", lastN, ANSWER, MAX_LAST_N);
             requireBetween("repeat penalty", repeat, 0.01f, 100);
             requireBetween("frequency penalty", frequency, -100, 100);
             requireBetween("presence penalty", presence, -100, 100);
+        }
+
+        /** For a request that names no window. */
+        public static Penalties ofAnswer(float repeat, float frequency, float presence) {
+            return new Penalties(frequency == 0 && presence == 0 ? NONE.lastN : ANSWER, repeat, frequency, presence);
         }
 
         public boolean isOn() {

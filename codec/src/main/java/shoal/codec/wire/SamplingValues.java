@@ -74,7 +74,9 @@ public record SamplingValues(Map<Setting, Float> values) {
                 get(Setting.MIN_P, base.minP()),
                 base.typicalP(),
                 new Sampling.Penalties(
-                        (int) get(Setting.PENALTY_LAST_N, penalties.lastN()),
+                        penalties.lastN() == Sampling.Penalties.ANSWER
+                                ? penalties.lastN()
+                                : (int) get(Setting.PENALTY_LAST_N, penalties.lastN()),
                         get(Setting.PENALTY_REPEAT, penalties.repeat()),
                         penalties.frequency(),
                         penalties.presence()),

@@ -14,7 +14,9 @@ public final class ProgramOutput {
     /** Blocks, and returns all that the program has printed until it ended, or was ended after some seconds. */
     public static String of(String... command) throws IOException {
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        var _ = process.onExit().orTimeout(MOST_SECONDS, TimeUnit.SECONDS).exceptionally(_ -> process.destroyForcibly());
+        var _ = process.onExit()
+                .orTimeout(MOST_SECONDS, TimeUnit.SECONDS)
+                .exceptionally(_ -> process.destroyForcibly());
         try (InputStream output = process.getInputStream()) {
             return new String(output.readAllBytes(), StandardCharsets.ISO_8859_1);
         }

@@ -12,7 +12,7 @@ interface Backend extends AutoCloseable {
     Job.Ended generate(Request request, Job job);
 
     /** Returns early, with fewer vectors, once the job has failed. */
-    List<float[]> embed(List<String> texts, Job job);
+    List<float[]> embed(List<String> texts, boolean truncates, Job job);
 
     /** Called once, when none of its threads runs any more. */
     @Override

@@ -29,9 +29,9 @@ final class Jobs implements AutoCloseable {
         return start(job -> backend.generate(request, job));
     }
 
-    List<float[]> embed(List<String> texts) {
+    List<float[]> embed(List<String> texts, boolean truncates) {
         var vectors = new ArrayList<float[]>();
-        await(job -> vectors.addAll(backend.embed(texts, job)));
+        await(job -> vectors.addAll(backend.embed(texts, truncates, job)));
         return Collections.unmodifiableList(vectors);
     }
 

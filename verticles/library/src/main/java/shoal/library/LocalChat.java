@@ -169,8 +169,7 @@ final class LocalChat extends LocalBackend {
         long seed = (long) fields.getOrDefault("seed", -1L);
         Sampling base = Sampling.GREEDY
                 .withSeed(seed == -1 ? ThreadLocalRandom.current().nextLong() : seed)
-                .withPenalties(new Sampling.Penalties(
-                        Sampling.Penalties.NONE.lastN(),
+                .withPenalties(Sampling.Penalties.ofAnswer(
                         Sampling.Penalties.NONE.repeat(),
                         ((Number) fields.getOrDefault("frequency_penalty", 0)).floatValue(),
                         ((Number) fields.getOrDefault("presence_penalty", 0)).floatValue()));
@@ -178,7 +177,7 @@ final class LocalChat extends LocalBackend {
     }
 
     @Override
-    public List<float[]> embed(List<String> texts, Job job) {
+    public List<float[]> embed(List<String> texts, boolean truncates, Job job) {
         throw new ShoalException(
                 Reason.INVALID_REQUEST,
                 name() + " generates text and gives no vectors; open an embedding model, such as all-MiniLM-L6-v2");

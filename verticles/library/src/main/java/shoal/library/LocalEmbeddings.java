@@ -41,12 +41,12 @@ final class LocalEmbeddings extends LocalBackend {
     }
 
     @Override
-    public List<float[]> embed(List<String> texts, Job job) {
+    public List<float[]> embed(List<String> texts, boolean truncates, Job job) {
         var vectors = new ArrayList<float[]>();
         var batch = new ArrayList<int[]>();
         int tokens = 0;
         for (int i = 0; i < texts.size() && !job.hasFailed(); i++) {
-            int[] text = tokens(texts.get(i), i);
+            int[] text = tokens(texts.get(i), i, truncates);
             if (tokens > 0 && tokens + text.length > BATCH_TOKENS) {
                 vectors.addAll(run(batch));
                 batch.clear();
@@ -61,8 +61,8 @@ final class LocalEmbeddings extends LocalBackend {
         return vectors;
     }
 
-    private int[] tokens(String text, int index) {
-        int[] tokens = encoder.truncate(encoder.text(text), pooling.truncateAt() > 0 ? limit : Integer.MAX_VALUE);
+    private int[] tokens(String text, int index, boolean truncates) {
+        int[] tokens = encoder.truncate(encoder.text(text), truncates ? limit : Integer.MAX_VALUE);
         if (tokens.length == 0) {
             throw new ShoalException(Reason.INVALID_REQUEST, "text " + index + " has no tokens; give some text");
         }
@@ -70,7 +70,7 @@ final class LocalEmbeddings extends LocalBackend {
             throw new ShoalException(
                     Reason.CONTEXT_FULL,
                     "text " + index + " has " + tokens.length + " tokens, but the model reads " + limit
-                            + "; split the text");
+                            + "; split the text, or call embedBeginnings");
         }
         return tokens;
     }

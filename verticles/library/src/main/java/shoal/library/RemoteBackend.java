@@ -128,12 +128,12 @@ final class RemoteBackend implements Backend {
     }
 
     @Override
-    public List<float[]> embed(List<String> texts, Job job) {
+    public List<float[]> embed(List<String> texts, boolean truncates, Job job) {
         var vectors = new ArrayList<float[]>();
         while (vectors.size() < texts.size()) {
             List<String> batch = firstBatch(texts.subList(vectors.size(), texts.size()));
-            JsonNode data =
-                    whole("/v1/embeddings", body(Map.of("input", batch)), job).path("data");
+            JsonNode data = whole("/v1/embeddings", body(Map.of("input", batch, "truncate", truncates)), job)
+                    .path("data");
             if (data.size() != batch.size()) {
                 throw api.notUnderstood(null);
             }

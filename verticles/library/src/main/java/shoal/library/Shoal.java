@@ -224,7 +224,17 @@ public final class Shoal implements AutoCloseable {
      * @return one vector of length 1 for each text
      */
     public List<float[]> embed(List<String> texts) {
-        return jobs.embed(List.copyOf(texts));
+        return jobs.embed(List.copyOf(texts), false);
+    }
+
+    /**
+     * Embeds as much of each text as the model reads, where {@link #embed(List)} refuses a longer one.
+     *
+     * @param texts any number of texts
+     * @return one vector of length 1 for each text
+     */
+    public List<float[]> embedBeginnings(List<String> texts) {
+        return jobs.embed(List.copyOf(texts), true);
     }
 
     /**

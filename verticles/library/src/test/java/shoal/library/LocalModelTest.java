@@ -199,6 +199,20 @@ final class LocalModelTest {
     }
 
     @Test
+    void aTextPastThePublishersLimitIsCutOnlyOnRequest(@TempDir Path folder) throws IOException {
+        Path file = TestModels.edited(folder.resolve("converted.gguf"), keys -> {
+            keys.put("llama.pooling_type", new MetadataValue.UInt32(1));
+            keys.put("llama.shoal.max_seq_length", new MetadataValue.UInt32(32));
+        });
+        try (Shoal embedder = TestModels.open(file)) {
+            List<String> texts = List.of("dog ".repeat(40) + "ran", "dog ".repeat(40) + "sat");
+            assertFails(Reason.CONTEXT_FULL, "reads 32", () -> embedder.embed(texts));
+            List<float[]> cut = embedder.embedBeginnings(texts);
+            assertArrayEquals(cut.getFirst(), cut.getLast());
+        }
+    }
+
+    @Test
     void failuresNameCauseAndRemedy() throws IOException {
         Path text = Files.writeString(folder.resolve("notes.gguf"), "These are notes, and no model at all.");
         assertFails(Reason.NO_MODEL, "shoal convert", () -> Shoal.open(Path.of("hf.co/owner/model")));

@@ -21,6 +21,7 @@ import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.RequestFeature;
+import shoal.codec.serving.ResumePoints;
 import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
@@ -164,7 +165,7 @@ final class SimAnswer {
     }
 
     /**
-     * A client whose machine has died may fetch its answer from the leader's journal, which must not contradict what it has.
+     * A client whose machine has died may fetch its answer from the leader's journal, which must go on from what it has. Only where machines compute other bits may it be refused.
      *
      * @param isOnlyLoss whether nothing else has happened, so that the journal must have all that the client has
      */
@@ -172,15 +173,25 @@ final class SimAnswer {
         if (over) {
             return;
         }
-        List<Integer> told = leader.resumable(name) instanceof Journal.Answer kept
-                ? leader.progressOf(kept, (_, _) -> true).tokens().stream()
+        List<Integer> told = leader.resumable(name) instanceof Journal.Answer answer
+                ? leader.progressOf(answer, (_, _) -> true).tokens().stream()
                         .map(ChosenToken::id)
                         .toList()
                 : List.of();
         door.tell("is dead, and its client finds " + told.size() + " tokens of " + name + " in the journal");
         int common = Math.min(told.size(), received.size());
+        var heard = new ResumePoints();
+        var kept = new ResumePoints();
+        long last = -1;
+        for (int i = 0; i < common; i++) {
+            last = heard.add(received.get(i) + " ");
+            kept.add(told.get(i) + " ");
+        }
+        boolean isRefused = kept.contradict(last, false);
         Violation.unless(
-                told.subList(0, common).equals(received.subList(0, common)),
+                isRefused
+                        ? !cluster.scenario.isExact()
+                        : told.subList(0, common).equals(received.subList(0, common)),
                 "the journal has other tokens of " + name + " than its client");
         Violation.unless(
                 common == received.size() || !isOnlyLoss || !isKeptForItsClient(),

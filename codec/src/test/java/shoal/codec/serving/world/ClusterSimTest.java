@@ -54,7 +54,8 @@ class ClusterSimTest {
                 -6701894284060066360L,
                 -2706216937232035928L,
                 -1619467149698609253L,
-                -8681142988514508941L
+                -8681142988514508941L,
+                -3064412249626456378L
             })
     void everyPromiseHolds(long seed) {
         assertHolds(seed);

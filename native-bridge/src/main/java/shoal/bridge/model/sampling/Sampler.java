@@ -287,15 +287,18 @@ public final class Sampler {
 
     private void penalise(LogitRow row, TokenHistory history) {
         Sampling.Penalties penalties = sampling.penalties();
-        int first = penalties.lastN() < 0 ? 0 : Math.max(0, history.size() - penalties.lastN());
-        Map<Integer, Integer> counts = new HashMap<>();
-        for (int i = first; i < history.size(); i++) {
-            counts.merge(history.get(i), 1, Integer::sum);
+        boolean isOfAnswer = penalties.lastN() == Sampling.Penalties.ANSWER;
+        int window = isOfAnswer ? Sampling.Penalties.NONE.lastN() : penalties.lastN();
+        Map<Integer, Integer> recent = new HashMap<>();
+        for (int i = window < 0 ? 0 : Math.max(0, history.size() - window); i < history.size(); i++) {
+            recent.merge(history.get(i), 1, Integer::sum);
         }
-        counts.forEach((token, count) -> row.change(
-                token,
-                logit -> (logit <= 0 ? logit * penalties.repeat() : logit / penalties.repeat())
-                        - (count * penalties.frequency() + penalties.presence())));
+        recent.keySet()
+                .forEach(token -> row.change(
+                        token, logit -> logit <= 0 ? logit * penalties.repeat() : logit / penalties.repeat()));
+        (isOfAnswer ? history.answerCounts() : recent)
+                .forEach((token, count) ->
+                        row.change(token, logit -> logit - (count * penalties.frequency() + penalties.presence())));
     }
 
     // ---------------------------------------------------------------------------------------------- the chain

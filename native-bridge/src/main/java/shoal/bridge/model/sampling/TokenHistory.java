@@ -1,12 +1,15 @@
 package shoal.bridge.model.sampling;
 
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 
 /** The tokens of a sequence so far: a prompt, and what was generated after it. This class is not thread-safe. */
 public final class TokenHistory {
     private int[] tokens;
     private int size;
     private final int promptSize;
+    private final Map<Integer, Integer> answerCounts = new HashMap<>();
 
     /** Of a prompt that is known whole. */
     public TokenHistory(int[] prompt) {
@@ -26,12 +29,23 @@ public final class TokenHistory {
         if (size == tokens.length) {
             tokens = Arrays.copyOf(tokens, 2 * size);
         }
+        if (size >= promptSize) {
+            answerCounts.merge(token, 1, Integer::sum);
+        }
         tokens[size++] = token;
     }
 
     /** Forgets what came after the first tokens. */
     public void truncate(int newSize) {
+        for (int i = Math.max(promptSize, newSize); i < size; i++) {
+            answerCounts.computeIfPresent(tokens[i], (_, count) -> count == 1 ? null : count - 1);
+        }
         size = Math.min(size, newSize);
+    }
+
+    /** How often each token stands behind the prompt. */
+    Map<Integer, Integer> answerCounts() {
+        return answerCounts;
     }
 
     public int size() {

@@ -155,6 +155,21 @@ class SamplerTest {
                 new double[] {0.25 / 3.75, 0.5 / 3.75, 1 / 3.75, 1 / 3.75, 1 / 3.75}, FIVE, frequency, 0, 0, 1);
     }
 
+    @Test
+    void openAisPenaltiesCountTheWholeAnswerAndNoPrompt() {
+        Sampler sampler = Sampler.of(Sampling.GREEDY.withPenalties(Sampling.Penalties.ofAnswer(1, 0, 2)), null);
+        float[] logits = {1, 0.5f, -5};
+        var history = new TokenHistory(new int[] {0, 0});
+        assertEquals(0, sampler.sample(logits, history, SamplingState.START).id());
+        history.add(0);
+        for (int i = 0; i < 100; i++) {
+            history.add(2);
+        }
+        assertEquals(1, sampler.sample(logits, history, SamplingState.START).id());
+        history.truncate(2);
+        assertEquals(0, sampler.sample(logits, history, SamplingState.START).id());
+    }
+
     private static Sampling dry(float multiplier, int allowed, int lastN, String... breakers) {
         return plain(1, 0, 1, 0).withDry(new Sampling.Dry(multiplier, 1.1f, allowed, lastN, List.of(breakers)));
     }
@@ -296,7 +311,7 @@ class SamplerTest {
                 random.nextBoolean() ? 1 : random.nextFloat(),
                 random.nextBoolean()
                         ? Sampling.Penalties.NONE
-                        : new Sampling.Penalties(random.nextInt(20) - 1, 1.3f, 0.3f, 0.2f),
+                        : new Sampling.Penalties(random.nextInt(20) - 2, 1.3f, 0.3f, 0.2f),
                 random.nextBoolean()
                         ? Sampling.Dry.NONE
                         : new Sampling.Dry(0.8f, 1.75f, 1 + random.nextInt(3), -1, List.of("\n", "cab")),

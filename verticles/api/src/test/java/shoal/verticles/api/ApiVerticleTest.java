@@ -259,7 +259,7 @@ final class ApiVerticleTest {
                 ": keep-alive",
                 new JobMessage.GenerationEvent.Failed(ErrorCode.LOST, "gone"));
         assertEquals(
-                List.of("id: 0"),
+                List.of("id: 1000000000"),
                 body.lines().filter(line -> line.startsWith("id: ")).toList());
     }
 

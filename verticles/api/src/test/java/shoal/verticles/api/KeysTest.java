@@ -4,31 +4,31 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.File;
-import java.nio.file.Files;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
-import shoal.bridge.library.ProgramOutput;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.bridge.library.ProgramOutput;
 import shoal.codec.member.Charter;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.identity.LocalProof;
@@ -103,10 +103,25 @@ final class KeysTest {
 
     /** Returns the status that a program of another account gets, such as a proxy that adds no header. */
     private int fromAnotherAccount(String route, String body) throws IOException {
-        assumeTrue(new File("/usr/bin/setpriv").exists() && System.getProperty("user.name").equals("root"), "only root can be another account");
+        assumeTrue(
+                new File("/usr/bin/setpriv").exists()
+                        && System.getProperty("user.name").equals("root"),
+                "only root can be another account");
         String[] parts = route.split(" ");
-        String said = ProgramOutput.of("setpriv", "--reuid=65534", "curl", "-so/dev/null", "-w%{http_code}", "--noproxy", "*",
-                "-X", parts[0], "-HContent-Type: application/json", "-d", body.replace('\'', '"'), server.url() + parts[1]);
+        String said = ProgramOutput.of(
+                "setpriv",
+                "--reuid=65534",
+                "curl",
+                "-so/dev/null",
+                "-w%{http_code}",
+                "--noproxy",
+                "*",
+                "-X",
+                parts[0],
+                "-HContent-Type: application/json",
+                "-d",
+                body.replace('\'', '"'),
+                server.url() + parts[1]);
         return Integer.parseInt(said);
     }
 
@@ -117,7 +132,11 @@ final class KeysTest {
         add("Ann", false, 0);
         assertEquals(401, fromAnotherAccount("POST /v1/chat/completions", CHAT));
         assertEquals(401, fromAnotherAccount("DELETE /api/delete", "{'model':'m'}"));
-        assertEquals(List.of(200, 404), List.of(chat(""), send("DELETE /api/delete", "{'model':'m'}", "").statusCode()));
+        assertEquals(
+                List.of(200, 404),
+                List.of(
+                        chat(""),
+                        send("DELETE /api/delete", "{'model':'m'}", "").statusCode()));
     }
 
     @Test
@@ -139,13 +158,18 @@ final class KeysTest {
         String port = ":%04X".formatted(URI.create(server.url()).getPort());
         List<String> timers = Stream.concat(
                         Files.readAllLines(Path.of("/proc/net/tcp")).stream(),
-                        Files.exists(Path.of("/proc/net/tcp6")) ? Files.readAllLines(Path.of("/proc/net/tcp6")).stream() : Stream.empty())
+                        Files.exists(Path.of("/proc/net/tcp6"))
+                                ? Files.readAllLines(Path.of("/proc/net/tcp6")).stream()
+                                : Stream.empty())
                 .map(line -> line.strip().split(" +"))
                 .filter(row -> row[1].endsWith(port) && row[3].equals("01"))
                 .map(row -> row[5])
                 .toList();
         assertEquals(1, timers.size());
-        assertTrue(timers.getFirst().startsWith("02:") && Long.parseLong(timers.getFirst().substring(3), 16) <= 6000, timers::toString);
+        assertTrue(
+                timers.getFirst().startsWith("02:")
+                        && Long.parseLong(timers.getFirst().substring(3), 16) <= 6000,
+                timers::toString);
     }
 
     /** A role has neither models to change nor members, so 404 is what a caller gets who has passed the guard. */

@@ -334,13 +334,26 @@ final class ApiIT {
                 heard.add(lines.readLine());
             }
         }
-        assertEquals("id: 2", heard.get(6), heard::toString);
+        assertTrue(heard.get(6).matches("id: \\d+000000002"), heard::toString);
         List<JsonNode> first = chunks(heard);
         String path = "/shoal/streams/" + first.getFirst().path("id").asString();
         var rest = send(request(path).header("Last-Event-ID", "2").GET());
         assertEquals(200, rest.statusCode(), rest::body);
         assertEquals(
                 undisturbed, texts(first) + texts(chunks(rest.body().lines().toList())));
+        long third = Long.parseLong(heard.get(6).substring("id: ".length()));
+        assertEquals(
+                rest.body(),
+                send(request(path)
+                                .header("Last-Event-ID", String.valueOf(third))
+                                .GET())
+                        .body());
+        assertEquals(
+                409,
+                send(request(path)
+                                .header("Last-Event-ID", String.valueOf(third + 1_000_000_000))
+                                .GET())
+                        .statusCode());
         var whole = send(request(path).GET());
         assertEquals(undisturbed, texts(chunks(whole.body().lines().toList())));
         assertTrue(whole.body().endsWith("data: [DONE]\n\n"), whole::body);

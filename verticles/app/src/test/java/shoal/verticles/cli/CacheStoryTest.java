@@ -69,6 +69,39 @@ final class CacheStoryTest {
     }
 
     @Test
+    void anUnstoredConversationIsCachedInMemoryAlone(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.story(directory)) {
+            Computer desk = testbed.on("desk")
+                    .up(Checkout.MODEL.toString(), SHORT_PROMPTS)
+                    .awaitLine("ready on ");
+            Computer laptop = testbed.on("laptop")
+                    .join(desk.invitation("--no-standby"), SHORT_PROMPTS)
+                    .awaitStart();
+            String body = "{\"prompt\":\"" + "The cat sat. ".repeat(90) + "\",\"max_tokens\":1,\"store\":false}";
+            laptop.request("POST", "/v1/completions", body);
+            String again = desk.request("POST", "/v1/completions", body).body();
+            assertTrue(
+                    Checkout.JSON
+                                    .readTree(again)
+                                    .at("/usage/prompt_tokens_details/cached_tokens")
+                                    .asInt()
+                            > 256,
+                    again);
+            desk.variable("SHOAL_NOHISTORY", "1")
+                    .command("run", Checkout.MODEL.getFileName().toString(), "The dog ran. ".repeat(90), "--tokens=1");
+
+            // Files are written in their order, so the others would be there by now.
+            cachedTokens(desk, desk.command("people", "add", "Ann", "--key"));
+            Testbed.await(() -> owners(desk) + owners(laptop) > 0, desk::said);
+            assertEquals(
+                    List.of(),
+                    Stream.concat(files(desk), files(laptop))
+                            .filter(file -> file.toString().contains(".common."))
+                            .toList());
+        }
+    }
+
+    @Test
     void aMachineThatCannotDeleteIsNamed(@TempDir Path directory) throws Exception {
         try (Testbed testbed = Checkout.story(directory)) {
             Computer desk = testbed.on("desk")

@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
+import shoal.verticles.lab.Run;
 import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -61,6 +63,26 @@ final class NamesStoryTest {
         hub.close();
     }
 
+    private String chat(String... lines) throws IOException {
+        Run chat = ann.start("chat", "--tokens=1");
+        for (String line : lines) {
+            chat.tell(line);
+        }
+        return chat.closeInput().awaitSuccess().said();
+    }
+
+    private void aSavedChatIsTheAccountsOwn() throws IOException {
+        chat("/load tutor", "My PIN is 4711.", "/save Bank");
+        assertFalse(ann.command("list").toLowerCase(Locale.ROOT).contains("bank"));
+        assertTrue(chat("/load tutor", "Other words.", "/save bank").contains("type /save bank once more"));
+        assertTrue(chat("/load bank").contains("user: My PIN is 4711."));
+        ann.command("run", "bank", "And then?", "--tokens=1");
+        chat("/load bank", "/share pin");
+        assertTrue(ann.command("show", "pin", "--modelfile").contains("4711"));
+        ann.command("rm", "pin", "bank");
+        assertFalse(chat("/list").contains("bank"));
+    }
+
     @Test
     void aNameMeansOneModelInEveryCommand() throws Exception {
 
@@ -80,6 +102,7 @@ final class NamesStoryTest {
         assertRefused("model.gguf does not exist", ann.attempt("run", "model.gguf", "Hi"));
         ann.command("generate", "--model", "tutor", "--prompt", "Once", "--tokens", "1");
 
+        aSavedChatIsTheAccountsOwn();
         ann.command("run", "tutor", "Once", "--tokens", "1");
         try (var file = new RandomAccessFile(cooking.toFile(), "rw")) {
             file.seek(1 << 20);

@@ -2,17 +2,17 @@ package shoal.verticles.cli;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import org.junit.jupiter.api.Test;
-import java.util.stream.Collectors;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -71,7 +71,9 @@ final class ProxyIT {
         Files.writeString(
                 desk.home.resolve("nginx.conf"),
                 "daemon off; user nobody nogroup; pid pid; events {} http { access_log off; client_body_buffer_size 8m; "
-                        + Stream.of("client_body", "proxy", "fastcgi", "uwsgi", "scgi").map(kind -> kind + "_temp_path spool; ").collect(Collectors.joining())
+                        + Stream.of("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+                                .map(kind -> kind + "_temp_path spool; ")
+                                .collect(Collectors.joining())
                         + server + "}");
         return awaitSite(desk.launch(
                 List.of(program("sbin/nginx"), "-p", desk.home.toString(), "-e", "stderr", "-c", "nginx.conf")));

@@ -129,8 +129,12 @@ final class SurroundingsIT {
                 Testbed.await(() -> !forwardsPort(lab), router::output);
 
                 String code = Computer.code(atHome(lab, "invite", "--other-home", "--uses=1"));
-                assertEquals(List.of(Endpoint.parse("11.0.0.1:51820"), local), InvitationCode.parse(code).addresses());
-                lab.start("world", Checkout.command("join", code, "--name=far", "--store=" + directory.resolve("world")))
+                assertEquals(
+                        List.of(Endpoint.parse("11.0.0.1:51820"), local),
+                        InvitationCode.parse(code).addresses());
+                lab.start(
+                                "world",
+                                Checkout.command("join", code, "--name=far", "--store=" + directory.resolve("world")))
                         .awaitNext("page and API");
                 atHome(lab, "restart");
                 assertTrue(forwardsPort(lab), "the invitation is used up, but its member lives outside");

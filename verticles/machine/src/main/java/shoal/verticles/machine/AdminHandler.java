@@ -214,13 +214,15 @@ final class AdminHandler extends VerticleBase {
     private Reply.Invitation invite(Order.Invite order) throws IOException {
         Right right = order.right();
         boolean mayCoordinate = !Boolean.FALSE.equals(order.mayCoordinate()) && right.includes(Right.COMPUTE);
-        InvitationCode code = membership.invite(Boolean.TRUE.equals(order.otherHome()), () -> new Administrator(book)
-                .invite(
-                        right,
-                        Duration.ofSeconds(order.seconds()),
-                        order.uses(),
-                        mayCoordinate,
-                        node.peers().advertised()));
+        InvitationCode code = membership.invite(
+                Boolean.TRUE.equals(order.otherHome()),
+                () -> new Administrator(book)
+                        .invite(
+                                right,
+                                Duration.ofSeconds(order.seconds()),
+                                order.uses(),
+                                mayCoordinate,
+                                node.peers().advertised()));
         return new Reply.Invitation(
                 code.text(), Hash256.sha256(code.ticket().duplicate()).toShortHex(), mayCoordinate);
     }

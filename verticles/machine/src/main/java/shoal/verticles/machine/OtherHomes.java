@@ -44,7 +44,10 @@ record OtherHomes(String router, Set<String> invitations, Set<String> outside, S
 
     void write(Path file) throws IOException {
         AtomicFile.write(
-                file, JsonMapper.shared().writeValueAsString(this), AtomicFile.Option.DURABLE, AtomicFile.Option.OWNER_ONLY);
+                file,
+                JsonMapper.shared().writeValueAsString(this),
+                AtomicFile.Option.DURABLE,
+                AtomicFile.Option.OWNER_ONLY);
     }
 
     boolean needPort() {

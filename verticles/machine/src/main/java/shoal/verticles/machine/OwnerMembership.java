@@ -1,6 +1,5 @@
 package shoal.verticles.machine;
 
-import shoal.codec.member.InvitationCode;
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -8,7 +7,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -16,6 +14,7 @@ import java.util.stream.Stream;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
+import shoal.codec.member.InvitationCode;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.models.SwarmModel;
@@ -68,7 +67,11 @@ public final class OwnerMembership extends RosterMembership {
     }
 
     public OwnerMembership(
-            Environment environment, MachineSettings settings, LocalSwarmRecords book, Seeds seeds, boolean mayAskRouter)
+            Environment environment,
+            MachineSettings settings,
+            LocalSwarmRecords book,
+            Seeds seeds,
+            boolean mayAskRouter)
             throws IOException {
         super(environment, settings, book, settings.ownersPort());
         this.seeds = seeds;

@@ -1,25 +1,16 @@
 package shoal.verticles.machine;
 
-import shoal.verticles.client.BlockingWait;
+import java.io.IOException;
+import java.net.Inet4Address;
+import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import shoal.codec.base.Hash256;
-import shoal.codec.base.NodeId;
-import shoal.codec.member.Charter;
-import shoal.codec.member.InvitationCode;
-import shoal.codec.member.Member;
-import java.io.IOException;
-import java.net.Inet4Address;
-import java.net.InetAddress;
-import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,6 +18,12 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.AddressScope;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
+import shoal.codec.base.Hash256;
+import shoal.codec.base.NodeId;
+import shoal.codec.member.Charter;
+import shoal.codec.member.InvitationCode;
+import shoal.codec.member.Member;
+import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.PortMapping;
 import shoal.verticles.machine.settings.MachineSettings;
@@ -65,7 +62,8 @@ final class OwnerReach implements AddressWatch.Listener {
             MachineSettings settings,
             LocalSwarmRecords book,
             RosterMembership membership,
-            boolean mayAskRouter) throws IOException {
+            boolean mayAskRouter)
+            throws IOException {
         announcement = new MdnsAnnouncement(environment);
         this.settings = settings;
         this.book = book;
@@ -77,7 +75,9 @@ final class OwnerReach implements AddressWatch.Listener {
         if (!Files.exists(file)) {
             save(homes);
         }
-        environment.lifetime().atExit("port mapping", () -> Optional.ofNullable(mapping).ifPresent(PortMapping::close));
+        environment
+                .lifetime()
+                .atExit("port mapping", () -> Optional.ofNullable(mapping).ifPresent(PortMapping::close));
     }
 
     private Set<String> members() {
@@ -114,7 +114,8 @@ final class OwnerReach implements AddressWatch.Listener {
         if (charter.relays().isEmpty() && charter.addresses().stream().noneMatch(AddressScopes::isPublic)) {
             throw new IOException("another home cannot reach this machine"
                     + (router.isEmpty() ? "" : ": " + router)
-                    + ". Forward UDP " + port + " at the router and start with --advertise-addr, or use --relay; see shoal up --help.");
+                    + ". Forward UDP " + port
+                    + " at the router and start with --advertise-addr, or use --relay; see shoal up --help.");
         }
         InvitationCode code = inviter.invite();
         save(homes.inviting(Hash256.sha256(code.ticket().duplicate()).toHex()));
@@ -175,7 +176,8 @@ final class OwnerReach implements AddressWatch.Listener {
     private void ask(boolean takesAnyRouter) throws IOException {
         PortMapping opened;
         try {
-            if ((takesAnyRouter || homes.router().isEmpty()) && !PortMapping.router().equals(homes.router())) {
+            if ((takesAnyRouter || homes.router().isEmpty())
+                    && !PortMapping.router().equals(homes.router())) {
                 closePort();
                 save(homes.at(PortMapping.router()));
             }

@@ -1,6 +1,5 @@
 package shoal.verticles.machine;
 
-import shoal.codec.member.InvitationCode;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
@@ -19,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.base.Endpoint;
 import shoal.codec.gguf.SplitSet;
+import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Roster;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ModelState;
@@ -100,8 +100,11 @@ public abstract sealed class RosterMembership implements Membership permits Owne
 
     /** It may block for seconds. @throws IOException if the invitation is for another home, which has no way here */
     public InvitationCode invite(boolean isForOtherHome, Inviter inviter) throws IOException {
-        if (isForOtherHome && namedRelays().findAny().isEmpty() && settings.addresses(port).stream().noneMatch(AddressScopes::isPublic)) {
-            throw new IOException("another home cannot reach this machine, and only the owner's asks the router. Invite there.");
+        if (isForOtherHome
+                && namedRelays().findAny().isEmpty()
+                && settings.addresses(port).stream().noneMatch(AddressScopes::isPublic)) {
+            throw new IOException(
+                    "another home cannot reach this machine, and only the owner's asks the router. Invite there.");
         }
         return inviter.invite();
     }
@@ -248,8 +251,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                 () -> NodeMemoryBudget.memoryBytes(started.profile().compute())));
         view = new SwarmView(started, book, page(), settings.software());
         var answers = new Drain(started, view);
-        node.deploy(new AdminHandler(
-                started, settings.store(), book, view, departure, answers, this, toldStart));
+        node.deploy(new AdminHandler(started, settings.store(), book, view, departure, answers, this, toldStart));
         drain = answers;
         UpgradeNote.delete(settings.store());
     }

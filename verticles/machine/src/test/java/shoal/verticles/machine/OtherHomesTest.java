@@ -40,7 +40,8 @@ final class OtherHomesTest {
     @Test
     void itOutlastsTheProcessAndADamagedFileCountsAsNone(@TempDir Path folder) throws IOException {
         Path file = folder.resolve("other-homes.json");
-        OtherHomes homes = OtherHomes.beginningWith(BOTH).at("02:00:00:00:ca:fe").inviting("ticket");
+        OtherHomes homes =
+                OtherHomes.beginningWith(BOTH).at("02:00:00:00:ca:fe").inviting("ticket");
         homes.write(file);
         assertEquals(Optional.of(homes), OtherHomes.read(file));
         Files.writeString(file, "{\"router\":");

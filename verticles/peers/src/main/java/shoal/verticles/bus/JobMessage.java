@@ -208,7 +208,13 @@ public sealed interface JobMessage {
             return with(
                     id,
                     new Client(
-                            client.answer(), user, client.form(), client.streamed(), client.receipt(), client.trace()),
+                            client.answer(),
+                            user,
+                            client.form(),
+                            client.streamed(),
+                            client.receipt(),
+                            client.unstored(),
+                            client.trace()),
                     resumed,
                     variant);
         }
@@ -239,6 +245,7 @@ public sealed interface JobMessage {
      * @param form how it is written, for another machine from which the client may fetch it; null if it will not
      * @param streamed whether the client sees tokens before the last one
      * @param receipt whether the end is to have one
+     * @param unstored whether no disk may get its KV cache
      * @param trace the span of the HTTP request; null if it has none
      */
     record Client(
@@ -247,6 +254,7 @@ public sealed interface JobMessage {
             @Nullable String form,
             boolean streamed,
             boolean receipt,
+            boolean unstored,
             @Nullable TraceContext trace) {}
 
     /** @param prompt as the first coordinator has tokenized it. A chat template may give another at a later hour. */
@@ -321,7 +329,7 @@ public sealed interface JobMessage {
      *
      * @param id by which {@link CancelGeneration} withdraws it
      * @param query that a reranker pairs with each input; null for an embedding model
-     * @param truncate whether an input that is too long is cut; null to do as the model's publisher does
+     * @param truncate whether an input that is too long is cut
      * @param maxTokens where an input is cut at the latest, if it is cut
      * @param dimensions how many values of a vector will be used, so that too many are refused before any work; 0 for all
      */
@@ -329,17 +337,12 @@ public sealed interface JobMessage {
             String id,
             @Nullable String query,
             List<Prompt> inputs,
-            @Nullable Boolean truncate,
+            boolean truncate,
             int maxTokens,
             int dimensions,
             String user)
             implements Job {
-        public Embed(
-                @Nullable String query,
-                List<Prompt> inputs,
-                @Nullable Boolean truncate,
-                int maxTokens,
-                int dimensions) {
+        public Embed(@Nullable String query, List<Prompt> inputs, boolean truncate, int maxTokens, int dimensions) {
             this(UUID.randomUUID().toString(), query, inputs, truncate, maxTokens, dimensions, "");
         }
 

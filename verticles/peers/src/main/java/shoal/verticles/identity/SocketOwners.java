@@ -18,8 +18,8 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import shoal.bridge.library.NativeLibrary;
-import shoal.bridge.library.Windows;
 import shoal.bridge.library.ProgramOutput;
+import shoal.bridge.library.Windows;
 
 /** Asks the system which TCP sockets belong to the account that runs this process. It blocks. */
 public final class SocketOwners {
@@ -36,9 +36,14 @@ public final class SocketOwners {
     public static Set<Socket> ownOf(Set<Socket> sockets) throws IOException {
         String system = NativeLibrary.platform();
         if (system.startsWith("windows")) {
-            String user = userOf(ProcessHandle.current().pid()).orElseThrow(() -> new IOException("this process has no user"));
-            String table = ProgramOutput.of(Windows.systemFolder().resolve("netstat.exe").toString(), "-ano");
-            return inNetstat(table, sockets, process -> userOf(process).filter(user::equals).isPresent());
+            String user = userOf(ProcessHandle.current().pid())
+                    .orElseThrow(() -> new IOException("this process has no user"));
+            String table = ProgramOutput.of(
+                    Windows.systemFolder().resolve("netstat.exe").toString(), "-ano");
+            return inNetstat(
+                    table,
+                    sockets,
+                    process -> userOf(process).filter(user::equals).isPresent());
         }
         return system.startsWith("macos") ? byLsof("/usr/sbin/lsof", sockets) : onLinux(sockets);
     }

@@ -1,6 +1,5 @@
 package shoal.verticles.lan;
 
-import shoal.bridge.library.ProgramOutput;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -13,8 +12,8 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import shoal.bridge.library.ProgramOutput;
 import shoal.bridge.library.Windows;
 
 /**
@@ -113,8 +112,8 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
             return inLinuxTable(Files.readString(LINUX_ROUTES, StandardCharsets.ISO_8859_1));
         }
         return System.getProperty("os.name", "").startsWith("Windows")
-                ? inWindowsTable(
-                        ProgramOutput.of(Windows.systemFolder().resolve("route.exe").toString(), "print", "-4", "0.0.0.0"))
+                ? inWindowsTable(ProgramOutput.of(
+                        Windows.systemFolder().resolve("route.exe").toString(), "print", "-4", "0.0.0.0"))
                 : inBsdRoute(ProgramOutput.of("/sbin/route", "-n", "get", "default"));
     }
 
@@ -142,5 +141,4 @@ public record Gateway(InetAddress own, InetSocketAddress pcp, List<InetSocketAdd
                 .min(Comparator.comparingInt(found -> Integer.parseInt(found.group(2))))
                 .map(found -> InetAddress.ofLiteral(found.group(1)));
     }
-
 }

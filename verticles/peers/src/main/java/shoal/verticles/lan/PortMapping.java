@@ -60,7 +60,8 @@ public final class PortMapping implements AutoCloseable {
                 () -> {
                     Gateway present = Gateway.find();
                     if (!present.identity().equals(router)) {
-                        throw new IOException("this is another router than the one that opened the port; shoal invite --other-home changes to it");
+                        throw new IOException(
+                                "this is another router than the one that opened the port; shoal invite --other-home changes to it");
                     }
                     return present;
                 },

@@ -34,7 +34,11 @@ public sealed interface Order<R extends Reply> {
     /** @param mayCoordinate counts as true if it is missing @param otherHome as false */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     record Invite(
-            Right right, long seconds, int uses, @Nullable Boolean mayCoordinate, @Nullable Boolean otherHome) implements Order<Reply.Invitation> {}
+            Right right,
+            long seconds,
+            int uses,
+            @Nullable Boolean mayCoordinate,
+            @Nullable Boolean otherHome) implements Order<Reply.Invitation> {}
 
     /** Serves this machine's Shoal in the local network, for as long as that invitation is open. */
     record OfferProgram(String invitation) implements Order<Reply.ProgramOffer> {}

@@ -62,6 +62,7 @@ final class SocketOwnersTest {
         var own = socket("127.0.0.1", 50001, "127.0.0.1", 8080);
         var service = socket("127.0.0.1", 50002, "127.0.0.1", 8080);
         var six = socket("::1", 50003, "::1", 8080);
-        assertEquals(Set.of(own, six), SocketOwners.inNetstat(table, Set.of(own, service, six), process -> process == 77));
+        assertEquals(
+                Set.of(own, six), SocketOwners.inNetstat(table, Set.of(own, service, six), process -> process == 77));
     }
 }

@@ -171,8 +171,12 @@ class PortMappingTest {
                 192.168.1.1      0x1         0x0         00:00:00:00:00:00     *        eth1
                 192.168.1.1      0x1         0x2         52:54:00:12:35:02     *        eth0
                 """, "192.168.1.1"));
-        assertEquals(Optional.of("2:54:0:12:35:2"), Gateway.inNeighbours("? (192.168.1.1) at 2:54:0:12:35:2 on en0 ifscope [ethernet]", "192.168.1.1"));
-        assertEquals(Optional.of("52-54-00-12-35-02"), Gateway.inNeighbours("  192.168.1.1           52-54-00-12-35-02     dynamic", "192.168.1.1"));
+        assertEquals(
+                Optional.of("2:54:0:12:35:2"),
+                Gateway.inNeighbours("? (192.168.1.1) at 2:54:0:12:35:2 on en0 ifscope [ethernet]", "192.168.1.1"));
+        assertEquals(
+                Optional.of("52-54-00-12-35-02"),
+                Gateway.inNeighbours("  192.168.1.1           52-54-00-12-35-02     dynamic", "192.168.1.1"));
         assertEquals(Optional.empty(), Gateway.inNeighbours("192.168.1.1 (192.168.1.1) -- no entry", "192.168.1.1"));
     }
 

@@ -1,16 +1,14 @@
 package shoal.verticles.power;
 
-import shoal.bridge.library.ProgramOutput;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import shoal.bridge.library.NativeLibrary;
+import shoal.bridge.library.ProgramOutput;
 import shoal.bridge.library.WindowsPower;
 
 /** Asks the system whether the machine runs on its battery. It blocks, and keeps an answer for some seconds. */
@@ -59,5 +57,4 @@ public final class Battery {
             return "";
         }
     }
-
 }

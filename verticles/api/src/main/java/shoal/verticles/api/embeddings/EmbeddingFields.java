@@ -54,20 +54,15 @@ final class EmbeddingFields {
         return items;
     }
 
-    /** @param truncates whether an input that is too long is cut where the body does not say; null as for {@link JobMessage.Embed} */
+    /** @param truncates whether an input that is too long is cut where the body does not say */
     static JobMessage.Embed request(
-            JsonNode body,
-            @Nullable String query,
-            List<JobMessage.Prompt> inputs,
-            @Nullable Boolean truncates,
-            int dimensions) {
+            JsonNode body, @Nullable String query, List<JobMessage.Prompt> inputs, boolean truncates, int dimensions) {
         int most = RequestFields.truncateAt(body);
         if (most > 0) {
             return new JobMessage.Embed(query, inputs, true, most, dimensions);
         }
-        Boolean truncate = RequestFields.isGiven(body.path("truncate"))
-                ? Boolean.valueOf(RequestFields.flag(body, "truncate"))
-                : truncates;
+        boolean truncate =
+                RequestFields.isGiven(body.path("truncate")) ? RequestFields.flag(body, "truncate") : truncates;
         return new JobMessage.Embed(query, inputs, truncate, Integer.MAX_VALUE, dimensions);
     }
 

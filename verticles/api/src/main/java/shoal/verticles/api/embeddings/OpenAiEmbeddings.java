@@ -22,7 +22,7 @@ final class OpenAiEmbeddings {
         }
         int dimensions = RequestFields.whole(body, "dimensions", 0, 1, Integer.MAX_VALUE);
         boolean base64 = isBase64(body.path("encoding_format"));
-        var request = EmbeddingFields.request(body, null, inputs, null, dimensions);
+        var request = EmbeddingFields.request(body, null, inputs, false, dimensions);
         return new EmbeddingCall("input", request, result -> {
             ObjectNode json = EmbeddingFields.listWithUsage(model, result);
             ArrayNode data = json.putArray("data");

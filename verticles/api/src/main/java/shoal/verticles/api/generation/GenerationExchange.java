@@ -93,20 +93,21 @@ final class GenerationExchange {
         wanted = translation.request();
         form = translation.form();
         streamed = wanted.stream();
-        log = new StreamEventLog(form.framing(), requester instanceof DetachedClient absent ? absent : null);
+        log = new StreamEventLog(
+                form.framing(), requester instanceof DetachedClient absent ? absent : null, form.journal() != null);
         receipts = new SignedReceiptWriter(log::add);
         shared.metrics().begun();
     }
 
     /** Starts the generations in turn. The answer begins when all are accepted, so that a stream too gets a refusal's status code. */
-    Future<Void> start(String user, boolean receipt, @Nullable TraceContext trace) {
+    Future<Void> start(String user, boolean receipt, boolean unstored, @Nullable TraceContext trace) {
         if (request != null) {
             request.response().closeHandler(_ -> leave());
         } else if (requester != null) {
             requester.onEnd(_ -> leave());
         }
-        String journal = journal(trace);
-        clients = index -> new JobMessage.Client(generation(index), user, journal, streamed, receipt, trace);
+        String journal = journal(unstored, trace);
+        clients = index -> new JobMessage.Client(generation(index), user, journal, streamed, receipt, unstored, trace);
         startNext();
         return started.future().onFailure(_ -> cancel());
     }
@@ -128,14 +129,17 @@ final class GenerationExchange {
     }
 
     /** What another machine needs to write the answer, in the same trace. Returns null for an answer that none will be asked for. */
-    private @Nullable String journal(@Nullable TraceContext trace) {
+    private @Nullable String journal(boolean unstored, @Nullable TraceContext trace) {
         if (form.journal() == null
                 || wanted.prompts().size() > 1
                         && !RequestFeature.combine(RequestFeature.SEVERAL_CHOICES, RequestFeature.RESUMABLE)) {
             return null;
         }
-        ObjectNode journal =
-                form.journal().deepCopy().put("created", createdSeconds).put(MODEL_FILE, model.file());
+        ObjectNode journal = form.journal()
+                .deepCopy()
+                .put("created", createdSeconds)
+                .put(MODEL_FILE, model.file())
+                .put("store", !unstored);
         return (trace == null ? journal : journal.put(TraceContext.HEADER, trace.traceparent())).toString();
     }
 

@@ -93,6 +93,7 @@ public final class GenerationService {
             ModelCard model,
             BiFunction<ObjectNode, RequestWarnings, TranslatedRequest> translator) {
         boolean receipt = RequestFields.flag(body, "receipt");
+        boolean unstored = RequestFields.isUnstored(body);
         ModelPreset preset = models.clusterView().presetOf(model);
         RequestFootprint footprint = requester.footprint();
         return check(requester, body)
@@ -112,7 +113,7 @@ public final class GenerationService {
                             long created = System.currentTimeMillis() / 1000;
                             return new GenerationExchange(
                                             shared, id, created, model, wanted, warnings, requester, request)
-                                    .start(requester.user(), receipt, requester.trace());
+                                    .start(requester.user(), receipt, unstored, requester.trace());
                         }));
     }
 
@@ -214,6 +215,7 @@ public final class GenerationService {
                 .start(
                         begun.user(),
                         false,
+                        RequestFields.isUnstored(form),
                         TraceContext.parse(form.path(TraceContext.HEADER).asString("")))
                 .onSuccess(_ -> shared.streams().nobodyHears(id));
     }

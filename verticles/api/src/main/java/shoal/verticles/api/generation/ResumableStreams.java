@@ -109,11 +109,11 @@ final class ResumableStreams {
                     + KEEP_MILLIS / 1000 + " s");
         }
         long last = last(request.request().getHeader("Last-Event-ID"));
+        kept.log.hear(request.response(), last);
         if (!kept.log.isOver()) {
             vertx.cancelTimer(kept.timer);
+            request.addEndHandler(_ -> left(id, request.response()));
         }
-        request.response().closeHandler(_ -> left(id, request.response()));
-        kept.log.hear(request.response(), last);
     }
 
     private static long last(@org.jspecify.annotations.Nullable String header) {
@@ -123,7 +123,7 @@ final class ResumableStreams {
         try {
             return Math.max(-1, Long.parseLong(header.strip()));
         } catch (NumberFormatException none) {
-            throw ApiException.refused("Last-Event-ID is '" + header + "', it must be the number of an event");
+            throw ApiException.refused("Last-Event-ID is '" + header + "', it must be the id of an event");
         }
     }
 }

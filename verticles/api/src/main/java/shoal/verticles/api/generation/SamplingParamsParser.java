@@ -35,11 +35,7 @@ final class SamplingParamsParser {
                     number(body, "top_p", number(body, "default_top_p", 1, 0, 1), 0, 1),
                     number(body, "min_p", 0, 0, 1),
                     number(body, "typical_p", 1, 0, 1),
-                    new Sampling.Penalties(
-                            whole(body, "repeat_last_n", Sampling.Penalties.NONE.lastN(), -1, Sampling.MAX_LAST_N),
-                            number(body, "repeat_penalty", 1, 0.01, 100),
-                            number(body, "frequency_penalty", 0, -2, 2),
-                            number(body, "presence_penalty", 0, -2, 2)),
+                    penalties(body),
                     new Sampling.Dry(
                             number(body, "dry_multiplier", 0, 0, 100),
                             number(body, "dry_base", Sampling.Dry.NONE.base(), 1, 100),
@@ -145,5 +141,15 @@ final class SamplingParamsParser {
         }
         long given = isGiven(seed) ? seed.asLong() : -1;
         return given == -1 ? new SecureRandom().nextLong() : given;
+    }
+
+    private static Sampling.Penalties penalties(ObjectNode body) {
+        float repeat = number(body, "repeat_penalty", 1, 0.01, 100);
+        float frequency = number(body, "frequency_penalty", 0, -2, 2);
+        float presence = number(body, "presence_penalty", 0, -2, 2);
+        return body.hasNonNull("repeat_last_n")
+                ? new Sampling.Penalties(
+                        whole(body, "repeat_last_n", 0, -1, Sampling.MAX_LAST_N), repeat, frequency, presence)
+                : Sampling.Penalties.ofAnswer(repeat, frequency, presence);
     }
 }

@@ -5,8 +5,12 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.residency.RequestStatus;
+import shoal.codec.serving.ResumePoints;
+import shoal.verticles.api.http.ApiException;
+import shoal.verticles.api.http.ErrorFormat;
 import shoal.verticles.api.http.RequestStatusJson;
 import shoal.verticles.api.routing.DetachedClient;
 import tools.jackson.databind.node.ObjectNode;
@@ -16,16 +20,23 @@ import tools.jackson.databind.node.ObjectNode;
  * that follow them: a client that lost its connection asks for what came after the last one that it has. One event loop.
  */
 final class StreamEventLog {
+    private static final List<String> WORDS =
+            List.of("/text", "/delta/content", "/delta/reasoning_content", "/delta/tool_calls/0/function/arguments");
+
     private final StreamFraming framing;
     private final @Nullable DetachedClient absent;
     private final List<String> events = new ArrayList<>();
-    /** The listeners, and the number of the next event that each lacks. */
-    private final Map<HttpServerResponse, Integer> hearers = new HashMap<>();
+    /** Null unless the stream can be resumed. */
+    private final @Nullable ResumePoints points;
+
+    /** The listeners, and the id of the last event that each had when it came. */
+    private final Map<HttpServerResponse, Long> hearers = new HashMap<>();
 
     private boolean over;
 
     /** @param absent gets the events as they are, and then none is kept */
-    StreamEventLog(StreamFraming framing, @Nullable DetachedClient absent) {
+    StreamEventLog(StreamFraming framing, @Nullable DetachedClient absent, boolean isResumable) {
+        points = isResumable ? new ResumePoints() : null;
         this.absent = absent;
         this.framing = framing;
     }
@@ -34,17 +45,42 @@ final class StreamEventLog {
         if (absent != null) {
             absent.event(event);
         } else {
+            if (points != null) {
+                points.add(WORDS.stream()
+                        .map(place -> event.at("/choices/0" + place).asString(""))
+                        .collect(Collectors.joining()));
+            }
             add(framing.event(event));
         }
     }
 
     private void add(String data) {
         events.add(data);
-        hearers.forEach((hearer, next) -> {
-            if (events.size() > next) {
-                write(hearer, events.size() - 1);
+        int number = events.size() - 1;
+        for (var hearers = this.hearers.entrySet().iterator(); hearers.hasNext(); ) {
+            Map.Entry<HttpServerResponse, Long> hearer = hearers.next();
+            if (isOtherWording(hearer.getValue())) {
+                hearers.remove();
+                endWithOtherWording(hearer.getKey());
+            } else if (number > ResumePoints.numberOf(hearer.getValue())) {
+                write(hearer.getKey(), number);
             }
-        });
+        }
+    }
+
+    private boolean isOtherWording(long last) {
+        return points != null && points.contradict(last, over);
+    }
+
+    private static ApiException otherWording() {
+        return ApiException.of(
+                409,
+                "other_wording",
+                "this machine has gone on with the answer in other words than those that you have. Fetch it from its beginning, without Last-Event-ID");
+    }
+
+    private void endWithOtherWording(HttpServerResponse hearer) {
+        hearer.end(framing.event(ErrorFormat.OPENAI.write(otherWording())) + framing.last());
     }
 
     /** A comment has no number and is not kept; clients' parsers skip it. */
@@ -66,10 +102,19 @@ final class StreamEventLog {
             absent.end();
         }
         if (!framing.last().isEmpty()) {
+            if (points != null) {
+                points.add("");
+            }
             add(framing.last());
         }
         over = true;
-        hearers.keySet().forEach(HttpServerResponse::end);
+        hearers.forEach((hearer, last) -> {
+            if (isOtherWording(last)) {
+                endWithOtherWording(hearer);
+            } else {
+                hearer.end();
+            }
+        });
         hearers.clear();
     }
 
@@ -95,23 +140,25 @@ final class StreamEventLog {
     /**
      * Tells what came after an event, and what comes from now on.
      *
-     * @param last number of that event, -1 for all; it may still be to come, where another coordinator has told it
+     * @param last the id of that event, -1 for all; it may still be to come, where another coordinator has told it
      */
     void hear(HttpServerResponse response, long last) {
+        if (isOtherWording(last)) {
+            throw otherWording();
+        }
         if (!response.headWritten()) {
             response.setChunked(true)
                     .putHeader("Content-Type", framing.contentType())
                     .putHeader("Cache-Control", "no-cache")
                     .writeHead();
         }
-        int next = Math.clamp(last + 1, 0, Integer.MAX_VALUE);
-        for (int number = next; number < events.size(); number++) {
+        for (int number = ResumePoints.numberOf(last) + 1; number < events.size(); number++) {
             write(response, number);
         }
         if (over) {
             response.end();
         } else {
-            hearers.put(response, next);
+            hearers.put(response, last);
         }
     }
 
@@ -121,6 +168,6 @@ final class StreamEventLog {
     }
 
     private void write(HttpServerResponse to, int number) {
-        to.write(framing.number(number) + events.get(number));
+        to.write(framing.id(points == null ? number : points.idOf(number)) + events.get(number));
     }
 }

@@ -24,8 +24,8 @@ public enum StreamFraming {
         };
     }
 
-    String number(int number) {
-        return this == NUMBERED_EVENTS ? "id: " + number + "\n" : "";
+    String id(long id) {
+        return this == NUMBERED_EVENTS ? "id: " + id + "\n" : "";
     }
 
     /**

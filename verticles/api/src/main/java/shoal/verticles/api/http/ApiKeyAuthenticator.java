@@ -121,16 +121,19 @@ public final class ApiKeyAuthenticator {
             slowly(request, String.join(" ", sent), () -> prove(address, action));
         } else {
             boolean posesAsPerson = people != null && sent.stream().anyMatch(Secrets::looksLikeKey);
-            after(request, posesAsPerson ? Future.succeededFuture(Keyless.REFUSED) : keyless(request, changesModels), rights -> {
-                if (rights != Keyless.REFUSED) {
-                    request.put(GUEST, rights == Keyless.CHATS);
-                    action.run();
-                } else if (sent.isEmpty()) {
-                    refuse.accept(false);
-                } else {
-                    slowly(request, String.join(" ", sent), () -> refuse.accept(true));
-                }
-            });
+            after(
+                    request,
+                    posesAsPerson ? Future.succeededFuture(Keyless.REFUSED) : keyless(request, changesModels),
+                    rights -> {
+                        if (rights != Keyless.REFUSED) {
+                            request.put(GUEST, rights == Keyless.CHATS);
+                            action.run();
+                        } else if (sent.isEmpty()) {
+                            refuse.accept(false);
+                        } else {
+                            slowly(request, String.join(" ", sent), () -> refuse.accept(true));
+                        }
+                    });
         }
     }
 

@@ -36,10 +36,13 @@ final class CallerAccounts {
     private boolean hasWarned;
 
     Future<Account> of(Vertx vertx, HttpConnection connection) {
-        Future<Account> account = known.computeIfAbsent(connection, _ -> waiting.computeIfAbsent(
-                        new SocketOwners.Socket(end(connection.remoteAddress()), end(connection.localAddress())),
-                        _ -> Promise.promise())
-                .future());
+        Future<Account> account = known.computeIfAbsent(
+                connection,
+                _ -> waiting.computeIfAbsent(
+                                new SocketOwners.Socket(
+                                        end(connection.remoteAddress()), end(connection.localAddress())),
+                                _ -> Promise.promise())
+                        .future());
         list(vertx);
         return account;
     }
@@ -59,7 +62,9 @@ final class CallerAccounts {
             isListing = false;
             if (listed.failed() && !hasWarned) {
                 hasWarned = true;
-                LOG.warn("the system does not tell whose programs call the API: {}", listed.cause().getMessage());
+                LOG.warn(
+                        "the system does not tell whose programs call the API: {}",
+                        listed.cause().getMessage());
             }
             Set<SocketOwners.Socket> own = listed.result();
             asked.forEach((socket, account) -> account.complete(

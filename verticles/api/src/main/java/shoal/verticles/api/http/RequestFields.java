@@ -89,4 +89,9 @@ public final class RequestFields {
                 ? text
                 : "of type " + value.getNodeType().name().toLowerCase(Locale.ROOT);
     }
+
+    /** Whether the client has said that nothing of its request is to be stored. */
+    public static boolean isUnstored(JsonNode body) {
+        return !body.path("store").asBoolean(true);
+    }
 }

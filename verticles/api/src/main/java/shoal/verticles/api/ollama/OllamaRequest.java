@@ -11,6 +11,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import shoal.bridge.model.text.ThinkingBudget;
+import shoal.codec.wire.Sampling;
 import shoal.verticles.api.generation.ChatBodyBuilder;
 import shoal.verticles.api.generation.ChatMessageNormalizer;
 import shoal.verticles.api.generation.ContentPartParser;
@@ -142,6 +143,10 @@ final class OllamaRequest {
                         : body);
         ObjectNode json =
                 OllamaDefaults.addTo(chat.json()).put("stream", !isGiven(body.path("stream")) || flag(body, "stream"));
+        if (!json.hasNonNull("repeat_last_n")
+                && (options.hasNonNull("presence_penalty") || options.hasNonNull("frequency_penalty"))) {
+            json.put("repeat_last_n", Sampling.Penalties.NONE.lastN()); // Ollama's own penalties have this window.
+        }
         json.put(
                 "max_tokens",
                 options.path("num_predict").asInt(0) == FILL_CONTEXT

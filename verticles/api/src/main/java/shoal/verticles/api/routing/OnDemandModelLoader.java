@@ -19,14 +19,17 @@ import shoal.codec.residency.RequestStatus;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.verticles.api.http.ApiException;
-import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.KeepAliveTimer;
+import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Loads models on demand for requests, and tells their clients why they wait. One event loop. */
 public final class OnDemandModelLoader {
+    /** An unstored conversation has its KV cache only while its model is loaded, and an agent would read it again after each break. */
+    private static final Duration UNSTORED_KEEP = Duration.ofHours(1);
+
     private static final long POLL_MILLIS = 20;
     private static final int MOST_POLLS = 250;
 
@@ -117,6 +120,9 @@ public final class OnDemandModelLoader {
     /** The setting does not unload a model of {@code up}. While it was never changed, it leaves an earlier request's wish alone. */
     private long keepMillis(WaitingClient request, ObjectNode body, boolean isKept) {
         long asked = request.mayManage() ? KeepAliveParser.millis(body) : Demand.UNSAID;
+        if (asked == Demand.UNSAID && !isKept && !isSet && RequestFields.isUnstored(body)) {
+            return UNSTORED_KEEP.toMillis();
+        }
         if (asked != Demand.UNSAID || isKept || !isSet) {
             return asked;
         }

@@ -69,6 +69,11 @@ final class ProxyMessageCodec {
         DISCARD
     }
 
+    /** The bits of a client's wishes. */
+    private static final int RECEIPT = 1;
+
+    private static final int UNSTORED = 2;
+
     private final ByteWriter out = new ByteWriter();
 
     private ProxyMessageCodec() {}
@@ -200,7 +205,7 @@ final class ProxyMessageCodec {
         out.putText(client.answer()).putText(client.user());
         putOptional(client.form(), out::putText);
         putFlag(client.streamed());
-        putFlag(client.receipt());
+        out.putByte((client.receipt() ? RECEIPT : 0) | (client.unstored() ? UNSTORED : 0));
         putOptional(client.trace(), trace -> out.putText(trace.traceparent()));
         putOptional(job.resumed(), resumed -> {
             putTokens(resumed.prompt());
@@ -336,7 +341,7 @@ final class ProxyMessageCodec {
                             job,
                             optional(this::text),
                             list(this::prompt),
-                            optional(this::flag),
+                            Boolean.TRUE.equals(optional(this::flag)),
                             number(),
                             number(),
                             "");
@@ -388,15 +393,25 @@ final class ProxyMessageCodec {
                     optional(this::truncation),
                     flag(),
                     flag(),
-                    new JobMessage.Client(
-                            shortText(),
-                            shortText(),
-                            optional(this::shortText),
-                            flag(),
-                            flag(),
-                            TraceContext.parse(optional(this::shortText))),
+                    client(),
                     optional(() -> new JobMessage.Resumed(list(this::number), Progress.read(in))),
                     null);
+        }
+
+        private JobMessage.Client client() {
+            String answer = shortText();
+            String user = shortText();
+            String form = optional(this::shortText);
+            boolean streamed = flag();
+            int wishes = number(RECEIPT | UNSTORED);
+            return new JobMessage.Client(
+                    answer,
+                    user,
+                    form,
+                    streamed,
+                    (wishes & RECEIPT) != 0,
+                    (wishes & UNSTORED) != 0,
+                    TraceContext.parse(optional(this::shortText)));
         }
 
         JobMessage.Variant variant() {

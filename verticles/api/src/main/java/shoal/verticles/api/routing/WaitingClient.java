@@ -1,6 +1,5 @@
 package shoal.verticles.api.routing;
 
-import shoal.verticles.api.http.ApiKeyAuthenticator;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -13,6 +12,7 @@ import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.RequestStatus;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
+import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.peer.FrameStream;

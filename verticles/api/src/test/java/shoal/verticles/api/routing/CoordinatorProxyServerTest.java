@@ -185,7 +185,7 @@ class CoordinatorProxyServerTest {
 
     /** From a new machine. */
     private Future<JobMessage> embed(QuicEndpoint server, String user, int bytes) {
-        var job = new JobMessage.Embed(null, List.of(new JobMessage.Prompt.Text("a".repeat(bytes))), null, 1, 0);
+        var job = new JobMessage.Embed(null, List.of(new JobMessage.Prompt.Text("a".repeat(bytes))), false, 1, 0);
         Future<FrameStream> stream = open().connect(server.contact()).compose(peer -> peer.open(StreamKind.DOOR));
         return Future.future(outcome -> new RemoteJobAttempt(vertx, stream, "m", job.by(user), outcome::tryComplete));
     }

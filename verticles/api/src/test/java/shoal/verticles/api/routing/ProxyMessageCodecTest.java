@@ -39,7 +39,7 @@ class ProxyMessageCodecTest {
                 new JobMessage.Truncation(100, true, true),
                 true,
                 false,
-                new JobMessage.Client("answer", "user", "{}", true, true, null),
+                new JobMessage.Client("answer", "user", "{}", true, true, true, null),
                 new JobMessage.Resumed(List.of(1, 2), progress),
                 null);
     }

@@ -25,7 +25,9 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.LastCopies;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelApiClient;
+import shoal.verticles.cli.machine.SavedChats;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.order.Order;
 import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.JsonNode;
@@ -66,6 +68,19 @@ public final class RmCommand implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         MachineStore machine = store.machine().orElse(null);
         for (String file : files) {
+            var chats = new SavedChats(environment);
+            if (chats.has(file) && !sourcesOnly && (machine == null || !isListed(file, machine))) {
+                chats.delete(file);
+                if (machine != null && machine.isRunning()) {
+                    machine.give(
+                            new Order.ClearCaches("")); // Nothing tells which of the account's caches are this chat's.
+                }
+                environment.println(
+                        json
+                                ? JsonMapper.shared().writeValueAsString(Map.of("name", file))
+                                : ErrorLine.printable("the saved chat " + file + " is removed"));
+                continue;
+            }
             if (machine != null && meansModel(file, machine)) {
                 ModelApiClient swarm = ModelApiClient.of(environment, machine);
                 if (!(swarm.named(file).orElse(null) instanceof JsonNode model)) {
@@ -101,11 +116,15 @@ public final class RmCommand implements Callable<Integer> {
 
     /** Only the running machine knows of a pull. A file of the store is meant unless the list has that very name. */
     private boolean meansModel(String typed, MachineStore machine) throws IOException {
-        ModelList list = machine.book().models().list();
-        boolean isListed = Stream.of(typed, new ModelName(typed).shown())
-                .anyMatch(name -> list.find(name).filter(ModelEntry::isListed).isPresent());
+        boolean isListed = isListed(typed, machine);
         return isListed && (machine.isRunning() || sourcesOnly)
                 || (isListed || machine.isRunning()) && !store.has(typed);
+    }
+
+    private static boolean isListed(String typed, MachineStore machine) throws IOException {
+        ModelList list = machine.book().models().list();
+        return Stream.of(typed, new ModelName(typed).shown())
+                .anyMatch(name -> list.find(name).filter(ModelEntry::isListed).isPresent());
     }
 
     private void removeModel(ModelApiClient swarm, JsonNode model) throws IOException, InterruptedException {

@@ -27,8 +27,6 @@ public record MachineStore(Environment environment, Path path, LocalSwarmRecords
     public static final String OWNER = "up";
     public static final String MEMBER = "join";
 
-
-
     /** The folder that the user has named, or the default one. */
     public static Path root(Environment environment, @Nullable Path named) {
         return named == null ? environment.defaultStore().machineRoot() : named;

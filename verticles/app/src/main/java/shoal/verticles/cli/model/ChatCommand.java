@@ -209,6 +209,7 @@ public final class ChatCommand implements Callable<Integer> {
                     drafter,
                     images,
                     display);
+            conversation.reset();
             new ChatLoop(environment, conversation).converse(display::showIn);
             if (ChatInput.isTyped(environment)) {
                 display.leave();
@@ -234,6 +235,7 @@ public final class ChatCommand implements Callable<Integer> {
         }
         var conversation =
                 new SwarmConversation(environment, swarm.page(at, "name a model: shoal chat MODEL"), fields, settings);
+        conversation.reset();
         new ChatLoop(environment, conversation).converse(_ -> {});
         return conversation.hasFailed() && !ChatInput.isTyped(environment)
                 ? ExitCodes.FAILURE

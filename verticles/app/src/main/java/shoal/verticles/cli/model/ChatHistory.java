@@ -32,7 +32,11 @@ final class ChatHistory {
         file = environment.home().directory() instanceof Path home
                 ? home.resolve(".shoal").resolve("history")
                 : null;
-        keeps = Stream.of(Variable.SHOAL_NOHISTORY, Variable.OLLAMA_NOHISTORY)
+        keeps = isWanted(environment);
+    }
+
+    static boolean isWanted(Environment environment) {
+        return Stream.of(Variable.SHOAL_NOHISTORY, Variable.OLLAMA_NOHISTORY)
                 .allMatch(name -> name.in(environment.variables()).strip().matches("(?i)|0|false"));
     }
 

@@ -8,7 +8,6 @@ import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import shoal.codec.base.MalformedException;
-import shoal.codec.base.ModelName;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.cli.machine.ModelApiClient;
@@ -17,8 +16,6 @@ import shoal.verticles.config.Suggestion;
 import shoal.verticles.document.Pages;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Carries out the messages and commands of a chat in the terminal, for {@code run} and {@code chat}. */
 final class ChatLoop {
@@ -30,6 +27,7 @@ final class ChatLoop {
             "/list",
             "/load",
             "/save",
+            "/share",
             "/image",
             "/file",
             "/clear",
@@ -52,7 +50,8 @@ final class ChatLoop {
             /system TEXT  set the system prompt, and forget the conversation
             /image FILE   show a picture with the next message; or put its path in one
             /file FILE    the same for a document; /file FILE 1-3,7 takes only these pages
-            /save NAME    keep this chat and its settings as a model of the swarm
+            /save NAME    keep this chat and its settings, for you alone
+            /share NAME   make a model of them, which all who use the swarm can read
             /load NAME    begin anew with a saved chat or another model; /list has them
             /bye          end, as Ctrl-D does
             /help keys    list the keys that edit a line
@@ -92,15 +91,17 @@ final class ChatLoop {
     private final Conversation conversation;
     private final ChatSettings settings;
     private final ChatHistory history;
+    private final ChatSaving saving;
 
     ChatLoop(Environment environment, Conversation conversation) {
         this.environment = environment;
         history = new ChatHistory(environment);
+        saving = new ChatSaving(environment, conversation);
         this.conversation = conversation;
         settings = conversation.settings;
     }
 
-    /** Talks until the input ends. @param opened gets the input before the first line is read */
+    /** Goes on from the messages that the conversation has, until the input ends. @param opened gets the input before the first line is read */
     void converse(Consumer<ChatInput> opened) throws IOException, InterruptedException {
         boolean handled = environment.lifetime().onSignal("INT", conversation::stop);
         if (!settings.json) {
@@ -108,7 +109,7 @@ final class ChatLoop {
                     environment,
                     "/help tells what there is; " + (handled ? "Ctrl-C stops a reply, " : "") + "Ctrl-D or /bye ends.");
         }
-        conversation.reset();
+        tellMessages();
         try (ChatInput in = ChatInput.open(environment, COMMANDS, history, conversation::stop)) {
             opened.accept(in);
             for (ChatEntry entry = next(in);
@@ -157,11 +158,10 @@ final class ChatLoop {
                         });
             case "/set" -> Conversation.tell(environment, set(firstWord(text), rest(text)));
             case "/show" -> environment.note(show(firstWord(text)).stripTrailing());
-            case "/list" ->
-                Conversation.tell(
-                        environment, String.join("\n", conversation.swarm().names()));
+            case "/list" -> Conversation.tell(environment, String.join("\n", saving.names()));
             case "/load" -> load(name(entry));
-            case "/save" -> save(name(entry));
+            case "/save" -> confirm(saving.save(name(entry)));
+            case "/share" -> confirm(saving.share(name(entry)));
             case "/image", "/file" -> attach(entry);
             case "/reset", "/clear" -> {
                 conversation.reset();
@@ -273,7 +273,8 @@ final class ChatLoop {
                 return settings.leavesLines ? "The terminal breaks the lines." : "Lines break between words.";
             }
             case "history", "nohistory" -> {
-                history.keep(what.equals("history"));
+                settings.isStored = what.equals("history");
+                history.keep(settings.isStored);
                 return what.equals("history")
                         ? "What you type is kept for later chats, in ~/.shoal/history."
                         : "What you type from now on is not kept. Earlier lines are in ~/.shoal/history.";
@@ -307,7 +308,18 @@ final class ChatLoop {
         return text.isEmpty() ? "This model has no " + called + "." : text;
     }
 
+    private void tellMessages() {
+        conversation.messages.stream()
+                .filter(message -> !"system".equals(message.get("role")))
+                .forEach(message -> confirm(message.get("role") + ": " + conversation.shown(message.get("content"))));
+    }
+
     private void load(String typed) throws IOException, InterruptedException {
+        if (saving.load(typed)) {
+            tellMessages();
+            confirm("You go on with " + typed + ".");
+            return;
+        }
         String name = conversation.swarm().require(typed).path("name").asString();
         JsonNode saved = conversation
                 .swarm()
@@ -326,26 +338,5 @@ final class ChatLoop {
         saved.forEach(message -> confirm(
                 message.path("role").asString() + ": " + message.path("content").asString()));
         confirm("You talk with " + name + "." + (forgets ? " The earlier conversation is forgotten." : ""));
-    }
-
-    /** The model's own messages are saved too, since they went before these. */
-    private void save(String name) throws IOException, InterruptedException {
-        ModelApiClient swarm = conversation.swarm();
-        JsonNode model = conversation.describe();
-        String from = swarm.require(model.path("name").asString()).path("name").asString();
-        ObjectNode body = ModelApiClient.about(name).put("from", from).put("system", settings.system);
-        ArrayNode messages = body.set("parameters", settings.parameters()).putArray("messages");
-        model.path("messages").forEach(messages::add);
-        conversation.messages.stream()
-                .filter(message -> !"system".equals(message.get("role")))
-                .forEach(message -> messages.addObject()
-                        .put("role", String.valueOf(message.get("role")))
-                        .put("content", conversation.shown(message.get("content"))));
-        String made = swarm.create(name, body);
-        if (ModelName.areSame(name, from)) {
-            conversation.reset(); // The model now brings these messages itself.
-        }
-        confirm(made + ". It begins with this chat, which all who use the swarm can read. shoal rm " + name
-                + " deletes it.");
     }
 }

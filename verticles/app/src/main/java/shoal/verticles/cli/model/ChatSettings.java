@@ -97,12 +97,16 @@ final class ChatSettings {
     /** The JSON schema of answers; null for any text. */
     @Nullable JsonNode schema;
 
+    /** Whether the swarm may write the chat's KV cache to its disks. */
+    boolean isStored;
+
     private final Environment environment;
     private final Map<String, Double> parameters = new TreeMap<>();
     private List<String> stop = List.of();
 
     ChatSettings(Environment environment) {
         this.environment = environment;
+        isStored = ChatHistory.isWanted(environment);
     }
 
     /** Keeps a bare {@code --think} from taking the model's name or the prompt for its value. */
@@ -205,6 +209,15 @@ final class ChatSettings {
 
     private ModelPreset preset(List<String> stops) {
         return new ModelPreset(List.of(), "", List.of(), parameters, stops, "");
+    }
+
+    /** Replaces all parameters by those that {@link #parameters} has given. */
+    void take(ObjectNode saved) {
+        parameters.clear();
+        saved.propertyStream()
+                .filter(each -> each.getValue().isNumber())
+                .forEach(each -> parameters.put(each.getKey(), each.getValue().asDouble()));
+        stop = saved.path("stop").valueStream().map(JsonNode::asString).toList();
     }
 
     /** The same by Ollama's names. */

@@ -11,6 +11,7 @@ import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.ModelApiClient;
+import shoal.verticles.cli.machine.SavedChats;
 import shoal.verticles.cli.machine.SwarmHttpClient;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.document.Pages;
@@ -30,6 +31,9 @@ abstract class Conversation {
 
     /** Of each document that a message names. */
     Pages pages = Pages.ALL;
+
+    /** The saved chat that this one continues, and may replace unasked; empty for none. */
+    String savedAs = "";
 
     private final List<String> waitingDocuments = new ArrayList<>();
     private boolean failed;
@@ -109,7 +113,16 @@ abstract class Conversation {
         dropWaiting();
         messages.clear();
         toldForgetting = false;
+        savedAs = "";
         setSystem(settings.system);
+    }
+
+    /** Takes a saved chat's messages and parameters. */
+    final void restore(String name, SavedChats.Chat chat) {
+        reset();
+        settings.take(chat.parameters());
+        chat.messages().forEach(each -> messages.add(ChatPrompt.message(each.role(), each.content())));
+        savedAs = name;
     }
 
     final void setSystem(@Nullable String system) {

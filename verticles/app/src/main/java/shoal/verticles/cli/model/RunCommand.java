@@ -22,6 +22,7 @@ import shoal.verticles.cli.machine.Capacities;
 import shoal.verticles.cli.machine.GpuOffer;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelApiClient;
+import shoal.verticles.cli.machine.SavedChats;
 import shoal.verticles.cli.machine.SwarmStoreOption;
 import shoal.verticles.document.FileKind;
 import shoal.verticles.environment.Environment;
@@ -41,7 +42,7 @@ public final class RunCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "MODEL",
             description =
-                    "A name from shoal list, or what shoal pull takes. Without one, yours are named, and three recommended.")
+                    "A name from shoal list or of a saved chat, or what shoal pull takes. Without one, yours are named, and three recommended.")
     private String model = "";
 
     @Parameters(
@@ -89,7 +90,9 @@ public final class RunCommand implements Callable<Integer> {
         String prompt = Stream.of(piped, typed).filter(part -> !part.isBlank()).collect(Collectors.joining("\n\n"));
         ModelApiClient swarm = ModelApiClient.starting(environment, store);
         offerGgml(store.find());
-        String name = swarm.obtain(model, store);
+        var chats = new SavedChats(environment);
+        SavedChats.Chat saved = ChatSaving.isSaved(chats, swarm, model) ? chats.read(model) : null;
+        String name = swarm.obtain(saved == null ? model : saved.model(), store);
         ObjectNode fields = ModelApiClient.about(name).put("keep_alive", settings.keepAlive);
         var conversation = new SwarmConversation(
                 environment,
@@ -100,8 +103,13 @@ public final class RunCommand implements Callable<Integer> {
             return embed(swarm, fields, prompt);
         }
         conversation.pages = chosen;
-        if (!prompt.isEmpty() || isPicture) {
+        if (saved == null) {
             conversation.reset();
+        } else {
+            settings.system = settings.system == null ? saved.system() : settings.system;
+            conversation.restore(model, saved);
+        }
+        if (!prompt.isEmpty() || isPicture) {
             if (isPicture) {
                 conversation.addImage(input);
             }

@@ -312,10 +312,14 @@ public final class SamplingOptions {
     /** @param others as {@link ModelPreset#otherSampling} gives them */
     static Sampling withOthers(Sampling sampling, Map<String, Double> others) {
         Sampling.Penalties penalties = sampling.penalties();
+        // A model's card means these two as OpenAI does.
+        boolean countsAnswer = penalties.lastN() == Sampling.Penalties.NONE.lastN()
+                && (others.getOrDefault("frequency_penalty", 0.0) != 0
+                        || others.getOrDefault("presence_penalty", 0.0) != 0);
         return sampling.withTypicalP(others.getOrDefault("typical_p", (double) sampling.typicalP())
                         .floatValue())
                 .withPenalties(new Sampling.Penalties(
-                        penalties.lastN(),
+                        countsAnswer ? Sampling.Penalties.ANSWER : penalties.lastN(),
                         penalties.repeat(),
                         others.getOrDefault("frequency_penalty", (double) penalties.frequency())
                                 .floatValue(),

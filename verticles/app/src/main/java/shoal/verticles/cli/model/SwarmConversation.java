@@ -127,6 +127,9 @@ final class SwarmConversation extends Conversation {
         if (body.path("seed").asLong(-1) >= 0) {
             body.put("seed", body.path("seed").asLong() + variation);
         }
+        if (!settings.isStored) {
+            body.put("store", false);
+        }
         if (settings.keepAlive != null) {
             body.put("keep_alive", settings.keepAlive);
         }

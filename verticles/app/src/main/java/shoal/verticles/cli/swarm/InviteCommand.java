@@ -87,7 +87,8 @@ public final class InviteCommand implements Callable<Integer> {
 
     @Option(
             names = "--other-home",
-            description = "It is for a machine outside this network. The router is asked for a port, which stays open while such an invitation or member exists.")
+            description =
+                    "It is for a machine outside this network. The router is asked for a port, which stays open while such an invitation or member exists.")
     private boolean otherHome;
 
     @Option(names = "--qr", description = "Draw the QR code also where the terminal seems too small for it.")
@@ -153,8 +154,15 @@ public final class InviteCommand implements Callable<Integer> {
     }
 
     private void requireAlone(String option) {
-        for (String other :
-                List.of("--right", "--expires", "--uses", "--no-standby", "--other-home", "--install", "--list", "--withdraw")) {
+        for (String other : List.of(
+                "--right",
+                "--expires",
+                "--uses",
+                "--no-standby",
+                "--other-home",
+                "--install",
+                "--list",
+                "--withdraw")) {
             if (!other.equals(option) && spec.commandLine().getParseResult().hasMatchedOption(other)) {
                 throw new ProfileException(option + " does not go with " + other + ". Leave one of them out.");
             }
@@ -167,8 +175,8 @@ public final class InviteCommand implements Callable<Integer> {
             throw new ProfileException("--uses is " + uses + ", allowed are 1.." + Roster.MAX_MEMBERS + ".");
         }
         MachineStore found = store.find();
-        Reply.Invitation answer =
-                found.give(new Order.Invite(Right.valueOf(right.name()), valid.toSeconds(), uses, !withoutStandby, otherHome ? true : null));
+        Reply.Invitation answer = found.give(new Order.Invite(
+                Right.valueOf(right.name()), valid.toSeconds(), uses, !withoutStandby, otherHome ? true : null));
         if (withoutStandby && answer.mayCoordinate() == null) {
             throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
         }

@@ -128,8 +128,10 @@ final class OwnerConsole implements AutoCloseable {
         if (invites) {
             InvitationText.printFirst(
                     environment,
-                    owner.invite(false, () -> new Administrator(book)
-                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true))
+                    owner.invite(
+                                    false,
+                                    () -> new Administrator(book)
+                                            .invite(Right.COMPUTE, InviteCommand.VALID, InviteCommand.USES, true))
                             .text(),
                     book.roster().charter(),
                     LocalProof.ownPage(String.valueOf(owner.page())));
@@ -177,9 +179,11 @@ final class OwnerConsole implements AutoCloseable {
                 out.println("Other homes can join: " + router + ".");
             }
         } else if (charter.relays().isEmpty()) {
-            out.println(router.isEmpty()
-                    ? "Only this network can join. For another home: shoal invite --other-home"
-                    : "Only this network can join (" + router + "). For other homes, see --relay in shoal up --help.");
+            out.println(
+                    router.isEmpty()
+                            ? "Only this network can join. For another home: shoal invite --other-home"
+                            : "Only this network can join (" + router
+                                    + "). For other homes, see --relay in shoal up --help.");
         }
     }
 

@@ -81,7 +81,9 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--no-invitation", description = "Print no invitation, as for a service whose output is logged.")
     private boolean withoutInvitation;
 
-    @Option(names = "--no-port-mapping", description = "Never ask the router to open a UDP port, not even for another home.")
+    @Option(
+            names = "--no-port-mapping",
+            description = "Never ask the router to open a UDP port, not even for another home.")
     private boolean withoutPortMapping;
 
     @Option(

@@ -2,7 +2,6 @@ package shoal.verticles.coordinator.model;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +48,7 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
      * @throws CommandException if an input has no tokens or unknown ones, or all together have too many
      */
     public Tokenized tokens(JobMessage.Embed request, ServedModel model, int limit) {
-        boolean truncate = Objects.requireNonNullElse(request.truncate(), pooling.truncateAt() > 0);
+        boolean truncate = request.truncate();
         int cutAt = truncate ? Math.min(limit, request.maxTokens()) : Integer.MAX_VALUE;
         Function<JobMessage.Prompt, int[]> tokenizer = tokenizer(request, model, cutAt);
         // One token more tells an input that was cut from one that just fits.

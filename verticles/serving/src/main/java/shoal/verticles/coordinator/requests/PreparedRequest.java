@@ -183,6 +183,9 @@ record PreparedRequest(
         if (client.receipt()) {
             features.add(RequestFeature.RECEIPT);
         }
+        if (client.unstored()) {
+            features.add(RequestFeature.UNSTORED);
+        }
         String form = client.form();
         Sampling journalled = form == null ? null : journalled();
         return new Request(

@@ -26,7 +26,7 @@ final class PresetRequestsTest {
                 null,
                 false,
                 false,
-                new JobMessage.Client("id", "", null, false, false, null),
+                new JobMessage.Client("id", "", null, false, false, false, null),
                 null,
                 null);
     }

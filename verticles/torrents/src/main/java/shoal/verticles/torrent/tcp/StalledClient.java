@@ -1,21 +1,21 @@
 package shoal.verticles.torrent.tcp;
 
-import java.util.Map;
-import io.netty.channel.ChannelOption;
-import io.netty.channel.epoll.EpollChannelOption;
-import io.netty.channel.socket.nio.NioChannelOption;
-import jdk.net.ExtendedSocketOptions;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
 import io.netty.channel.ChannelOutboundBuffer;
+import io.netty.channel.epoll.EpollChannelOption;
+import io.netty.channel.socket.nio.NioChannelOption;
 import io.netty.handler.codec.http2.Http2ConnectionHandler;
 import io.netty.handler.codec.http2.Http2Exception;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServerRequest;
 import io.vertx.core.net.impl.ConnectionBase;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import jdk.net.ExtendedSocketOptions;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,12 +25,18 @@ import org.jspecify.annotations.Nullable;
 public final class StalledClient extends ChannelInboundHandlerAdapter {
     /** A phone that has left the network closes nothing. With these, the system finds that out within two minutes. A transport ignores the other's. */
     private static final Map<ChannelOption<Integer>, Integer> PROBES = Map.of(
-            EpollChannelOption.TCP_KEEPIDLE, 60,
-            EpollChannelOption.TCP_KEEPINTVL, 10,
-            EpollChannelOption.TCP_KEEPCNT, 6,
-            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE), 60,
-            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL), 10,
-            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT), 6);
+            EpollChannelOption.TCP_KEEPIDLE,
+            60,
+            EpollChannelOption.TCP_KEEPINTVL,
+            10,
+            EpollChannelOption.TCP_KEEPCNT,
+            6,
+            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPIDLE),
+            60,
+            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPINTERVAL),
+            10,
+            NioChannelOption.of(ExtendedSocketOptions.TCP_KEEPCOUNT),
+            6);
 
     private @Nullable HttpServerRequest request;
 
