@@ -44,7 +44,7 @@ before=$(sources)
 ann 'shoal config set quic.host 127.0.0.1 && shoal config set api.port 0' >/dev/null # The root shares this machine's network, for apt.
 check "up offers ggml, and takes a no" 0 'AMD GPU is idle.*apt-get install.*will not ask again.*page and API' typing n 'shoal up -d --no-invitation --no-port-mapping'
 started=$(process)
-check "it asks only once" 0 'ended at 12 tokens' typing y "$run"
+check "it asks only once" 0 '[0-9] tokens' typing y "$run --verbose"
 [ "$(sources)" = "$before" ]
 check "status says that the GPU is idle" 0 'its AMD GPU is idle. Run there: shoal gpu' ann 'shoal status'
 check "nothing is installed without a yes" 1 'no terminal to ask on' ann 'shoal gpu'

@@ -174,7 +174,7 @@ final class RequestFootprintTest {
                     429,
                     "a query for each",
                     "/v1/rerank",
-                    "{'query':'" + "a".repeat(500) + "','documents':" + times(300, "'a'") + "}");
+                    "{'query':'" + "a".repeat(1500) + "','documents':" + times(100, "'a'") + "}");
         });
     }
 
