@@ -57,7 +57,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
 
         record Cancel(long run) implements Effect {}
 
-        /** Delete what it wrote, unless a model has that. It is repeated with each list until {@link Input.Discarded} comes. */
+        /** Delete what it wrote, unless a model has that or another pull may use it. It is repeated until {@link Input.Discarded} comes. */
         record Discard(long run) implements Effect {}
 
         /** The next start is not to go on with it. */
@@ -135,6 +135,10 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
 
     public long promisedBytes() {
         return open().mapToLong(run -> run.promisedBytes).sum();
+    }
+
+    public boolean isOpen(long run) {
+        return runs.get(run) instanceof Run known && known.phase != Phase.ENDED;
     }
 
     private Stream<Run> open() {
@@ -240,8 +244,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         } else if (run.phase == Phase.ENDED
                 && (isOver || run.hasYielded)
                 && !(cause instanceof Input.Discarded)
-                // Another pull may need the same files, as two types of one checkpoint do.
-                && open().noneMatch(other -> run.hasFiles || other.isOf(run.begin.name))) {
+                && open().noneMatch(other -> other.isOf(run.begin.name))) {
             effects.add(new Effect.Discard(number));
         }
     }

@@ -293,12 +293,16 @@ public final class Sampler {
         for (int i = window < 0 ? 0 : Math.max(0, history.size() - window); i < history.size(); i++) {
             recent.merge(history.get(i), 1, Integer::sum);
         }
-        recent.keySet()
-                .forEach(token -> row.change(
-                        token, logit -> logit <= 0 ? logit * penalties.repeat() : logit / penalties.repeat()));
-        (isOfAnswer ? history.answerCounts() : recent)
-                .forEach((token, count) ->
-                        row.change(token, logit -> logit - (count * penalties.frequency() + penalties.presence())));
+        if (penalties.repeat() != 1) {
+            for (int token : recent.keySet()) {
+                row.change(token, logit -> logit <= 0 ? logit * penalties.repeat() : logit / penalties.repeat());
+            }
+        }
+        if (penalties.frequency() != 0 || penalties.presence() != 0) {
+            (isOfAnswer ? history.answerCounts() : recent)
+                    .forEach((token, count) ->
+                            row.change(token, logit -> logit - (count * penalties.frequency() + penalties.presence())));
+        }
     }
 
     // ---------------------------------------------------------------------------------------------- the chain

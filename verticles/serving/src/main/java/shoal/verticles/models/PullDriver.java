@@ -123,6 +123,8 @@ final class PullDriver {
                     return new Pulls.Input.Ended(run, "", pull.hasFiles());
                 });
             case Pulls.Effect.Cancel _ -> pull.cancel();
+            // Another pull may need the same files, as two types of one checkpoint do.
+            case Pulls.Effect.Discard _ when pull.written().stream().anyMatch(this::mayUse) -> {}
             case Pulls.Effect.Discard(long run) -> {
                 try {
                     host.disk().discard(pull.written());
@@ -166,7 +168,8 @@ final class PullDriver {
 
     /** Whether a running pull may take this file, or what it was converted from, as it lies. */
     synchronized boolean mayUse(Path file) {
-        return all.values().stream().anyMatch(pull -> !pull.end().isDone() && pull.mayUse(file));
+        return all.entrySet().stream()
+                .anyMatch(run -> pulls.isOpen(run.getKey()) && run.getValue().mayUse(file));
     }
 
     synchronized Set<String> runningNames() {

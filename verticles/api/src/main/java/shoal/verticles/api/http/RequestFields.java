@@ -92,6 +92,6 @@ public final class RequestFields {
 
     /** Whether the client has said that nothing of its request is to be stored. */
     public static boolean isUnstored(JsonNode body) {
-        return !body.path("store").asBoolean(true);
+        return isGiven(body.path("store")) && !body.path("store").asBoolean(true);
     }
 }
