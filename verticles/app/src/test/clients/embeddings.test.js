@@ -32,8 +32,9 @@ test("ollama embeds by both routes", async () => {
   assertSimilarity(singles.map((single) => single.embedding));
 });
 
-test("a text past the limit is cut unless that is forbidden", async () => {
+test("a text past the limit is refused or cut, as each vendor does", async () => {
   const request = { model, input: "word ".repeat(300) };
-  assert.equal((await openai.embeddings.create(request)).usage.prompt_tokens, 256);
+  await assert.rejects(openai.embeddings.create(request), /maximum context length is 256/);
+  assert.equal((await ollama.embed(request)).prompt_eval_count, 256);
   await assert.rejects(ollama.embed({ ...request, truncate: false }), /maximum context length is 256/);
 });

@@ -133,7 +133,7 @@ final class PublishedSwarmIT {
     private static void assertEmbedsAsPublished(Shoal model, String name) {
         JsonNode published =
                 Checkout.JSON.readTree(PublishedSwarmIT.class.getResourceAsStream("/embeddings/published.json"));
-        List<float[]> vectors = model.embed(
+        List<float[]> vectors = model.embedBeginnings(
                 published.path("texts").valueStream().map(JsonNode::asString).toList());
         assertEquals(published.path(name).size(), vectors.size());
         for (int i = 0; i < vectors.size(); i++) {
