@@ -40,6 +40,14 @@ public final class EmbeddingEncoder {
         return tokenizer.encode(text, true, true);
     }
 
+    /** Whether these ids have the tokens that the model expects around each text. Those of another tokenizer lack them. */
+    public boolean isWholeText(int[] tokens) {
+        int[] around = text("");
+        return around.length == 0
+                || tokens.length > 0
+                        && (tokens[0] == around[0] || tokens[tokens.length - 1] == around[around.length - 1]);
+    }
+
     /** Cuts a text to a limit. Its closing token stays, because the model was trained with it and may pool it. */
     public int[] truncate(int[] tokens, int limit) {
         return cut(tokens, limit, tokenizer instanceof WordPieceTokenizer || vocabulary.addsEnd() ? 1 : 0);

@@ -125,7 +125,7 @@ public record EmbeddingRoutes(ModelRouter models, JsonBodyParser bodies, ApiMetr
                     switch (news) {
                         case JobMessage.Embedded vectors -> result.tryComplete(vectors);
                         case JobMessage.PromptTooLong overflow ->
-                            result.tryFail(ApiException.tooLong(call.field(), overflow, false));
+                            result.tryFail(ApiException.tooLongToEmbed(call.field(), overflow));
                         case JobMessage.OverQuota(String why) -> result.tryFail(ApiException.overQuota(why));
                         case JobMessage.BadRequest(String why) -> result.tryFail(ApiException.refused(why));
                         case JobMessage.GenerationEvent.Failed broken -> result.tryFail(explain(broken));

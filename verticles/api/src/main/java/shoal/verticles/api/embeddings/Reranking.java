@@ -24,7 +24,7 @@ final class Reranking {
         List<JobMessage.Prompt> inputs = documents.stream()
                 .<JobMessage.Prompt>map(JobMessage.Prompt.Text::new)
                 .toList();
-        var request = EmbeddingFields.request(body, query, inputs, true, 0);
+        var request = EmbeddingFields.request(body, query, inputs, false, 0);
         return new EmbeddingCall("query and documents", request, result -> {
             List<Float> scores = result.vectors().stream().map(Pooling::score).toList();
             ObjectNode json = EmbeddingFields.listWithUsage(model, result);

@@ -88,15 +88,25 @@ public final class ApiException extends RuntimeException {
      * @param truncated whether all that may be left out has been
      */
     public static ApiException tooLong(String parameter, JobMessage.PromptTooLong overflow, boolean truncated) {
+        return tooLong(
+                parameter,
+                overflow,
+                (truncated ? " The system prompt and the newest turn are never truncated." : "") + LONGER_CONTEXT);
+    }
+
+    /** No further machine helps here, since the limit is usually the model's own. */
+    public static ApiException tooLongToEmbed(String parameter, JobMessage.PromptTooLong overflow) {
+        return tooLong(parameter, overflow, " Split it, or send truncate: true to have its end left out.");
+    }
+
+    private static ApiException tooLong(String parameter, JobMessage.PromptTooLong overflow, String remedy) {
         return new ApiException(
                 400,
                 "context_length_exceeded",
                 parameter,
                 "This model's maximum context length is " + overflow.contextLength() + " tokens. However, your "
                         + parameter + " resulted in " + overflow.promptTokens()
-                        + " tokens. Please reduce the length of the " + parameter + "."
-                        + (truncated ? " The system prompt and the newest turn are never truncated." : "")
-                        + LONGER_CONTEXT,
+                        + " tokens. Please reduce the length of the " + parameter + "." + remedy,
                 overflow);
     }
 

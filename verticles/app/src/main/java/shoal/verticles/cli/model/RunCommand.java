@@ -168,8 +168,8 @@ public final class RunCommand implements Callable<Integer> {
         }
         JsonNode reply = swarm.call("/api/embed", fields.put("input", text));
         if (reply.path("warnings").findValuesAsString("code").contains("truncated")) {
-            environment.note("(the text is longer than this model reads, so the vector is of its first "
-                    + reply.path("prompt_eval_count") + " tokens)");
+            throw new IOException("the text is longer than the " + reply.path("prompt_eval_count") + " tokens that "
+                    + model + " reads. Split it, and run this for each part.");
         }
         JsonNode vector = reply.at("/embeddings/0");
         out.println(settings.json ? fields.objectNode().set("embedding", vector) : vector);

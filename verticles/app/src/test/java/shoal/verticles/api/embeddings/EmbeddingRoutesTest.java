@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
@@ -146,6 +147,18 @@ class EmbeddingRoutesTest {
     }
 
     @Test
+    void aDocumentPastTheLimitIsRankedOnlyOnRequest() throws Exception {
+        var request = new HashMap<String, Object>(
+                Map.of("model", RERANKER, "query", "q", "documents", List.of("a b ".repeat(10_000))));
+        String refusal = swarm.post("/v1/rerank", request, 400).toString();
+        assertTrue(refusal.contains("context_length_exceeded") && refusal.contains("truncate: true"), refusal);
+        request.put("truncate_prompt_tokens", 1000);
+        assertEquals(
+                "truncated",
+                swarm.post("/v1/rerank", request, 200).at("/warnings/0/code").asString());
+    }
+
+    @Test
     void anotherCoordinatorRanksTheBestDocumentsFirst() throws Exception {
         JsonNode pairs = reference(RERANKER).get("pairs");
         List<JsonNode> best = pairs.valueStream()
@@ -207,6 +220,7 @@ class EmbeddingRoutesTest {
             /v1/embeddings       | {'input':['a',null]}                                   | input[1] is null
             /v1/embeddings       | {'input':[[]]}                                         | has no tokens
             /v1/embeddings       | {'input':[99999]}                                      | not in the vocabulary
+            /v1/embeddings       | {'input':[[64,65]]}                                    | check_embedding_ctx_length
             /v1/embeddings       | {'input':'a','dimensions':33}                          | 1..32
             /v1/embeddings       | {'input':'a','encoding_format':'int8'}                 | float and base64
             /v1/embeddings       | {'input':'a','model':'qwen3-reranker'}                 | ask for the model 'bert

@@ -50,7 +50,9 @@ class PublishedEmbeddingsTest {
                                     "query",
                                     references.get("query"),
                                     "documents",
-                                    references.get("texts")),
+                                    references.get("texts"),
+                                    "truncate",
+                                    true),
                             200)
                     .get("results");
             assertEquals(references.get(CROSS).findValues("index"), results.findValues("index"));
@@ -65,7 +67,9 @@ class PublishedEmbeddingsTest {
 
     private void assertCosines(EmbeddingSwarm swarm, String name, String type, double least) throws Exception {
         JsonNode data = swarm.post(
-                        "/v1/embeddings", Map.of("model", name + type, "input", references.get("texts")), 200)
+                        "/v1/embeddings",
+                        Map.of("model", name + type, "input", references.get("texts"), "truncate", true),
+                        200)
                 .get("data");
         for (int i = 0; i < references.get(name).size(); i++) {
             ByteBuffer halves = bytes(references.get(name).get(i));

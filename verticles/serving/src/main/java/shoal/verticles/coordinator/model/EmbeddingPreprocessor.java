@@ -83,11 +83,18 @@ public record EmbeddingPreprocessor(Pooling pooling, EmbeddingEncoder encoder) {
                 : encoder.pairs(request.query(), cutAt);
         return input -> input instanceof JobMessage.Prompt.Text(String text)
                 ? ofText.apply(text)
-                : encoder.truncate(
-                        model.encode(input, false, false).stream()
-                                .mapToInt(Integer::intValue)
-                                .toArray(),
-                        cutAt);
+                : encoder.truncate(ownIds(model.encode(input, false, false)), cutAt);
+    }
+
+    /** LangChain sends the ids of OpenAI's tokenizer by default, whose vector would be that of random words. */
+    private int[] ownIds(List<Integer> given) {
+        int[] tokens = given.stream().mapToInt(Integer::intValue).toArray();
+        if (tokens.length > 0 && !encoder.isWholeText(tokens)) {
+            throw new CommandException(
+                    "these token ids are not this model's: they lack the special tokens around its texts. Send the text."
+                            + " LangChain's OpenAIEmbeddings does so with check_embedding_ctx_length=False");
+        }
+        return tokens;
     }
 
     private static JobMessage.Warning warning(List<Integer> cut, int tokens) {
