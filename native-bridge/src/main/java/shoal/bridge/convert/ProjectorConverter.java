@@ -45,6 +45,20 @@ public final class ProjectorConverter {
         projected = config.model().hidden();
     }
 
+    /** Whether the checkpoint has such an encoder. */
+    public static boolean hasEncoder(Path folder) throws IOException {
+        return configOf(new HfCheckpointFolder(
+                        folder, ModelConverter.descriptionFiles(HfCheckpointFolder.list(folder))))
+                != null;
+    }
+
+    private static @Nullable HfConfigConverter configOf(HfCheckpointFolder files) throws IOException {
+        return HfCheckpoint.read(files) instanceof DecoderHfCheckpoint(HfCheckpointFolder _, HfConfigConverter config)
+                        && config.family().has(CheckpointFamily.Trait.IDEFICS_VISION)
+                ? config
+                : null;
+    }
+
     /**
      * Writes the file atomically, if the checkpoint has such an encoder, and returns whether it has.
      *
@@ -53,8 +67,7 @@ public final class ProjectorConverter {
     public static boolean convert(Path folder, Path out, @Nullable FileType type) throws IOException {
         List<String> names = HfCheckpointFolder.list(folder);
         var files = new HfCheckpointFolder(folder, ModelConverter.descriptionFiles(names));
-        if (!(HfCheckpoint.read(files) instanceof DecoderHfCheckpoint(HfCheckpointFolder _, HfConfigConverter config))
-                || !config.family().has(CheckpointFamily.Trait.IDEFICS_VISION)) {
+        if (!(configOf(files) instanceof HfConfigConverter config)) {
             return false;
         }
         var converter = new ProjectorConverter(config);

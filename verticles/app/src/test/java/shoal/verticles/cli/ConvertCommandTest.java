@@ -54,6 +54,21 @@ class ConvertCommandTest {
     }
 
     @Test
+    void aProjectorThatLiesThereStays() throws IOException {
+        writeCheckpoint(32);
+        Path projector = Files.writeString(target.resolve("mmproj-model.gguf"), "published");
+        Path out = target.resolve("model.gguf");
+        run(0, "convert", folder.toString(), out.toString());
+        Files.delete(out);
+
+        Path config = folder.resolve("config.json");
+        Files.writeString(config, "{\"model_type\": \"idefics3\", \"text_config\": " + Files.readString(config) + "}");
+        String refusal = run(1, "convert", folder.toString(), out.toString());
+        assertTrue(refusal.contains("the projector of model.gguf would replace it"), refusal);
+        assertEquals("published", Files.readString(projector));
+    }
+
+    @Test
     void tooLittleDiskIsSaidBeforeWriting() throws IOException {
         FileStore disk;
         try {

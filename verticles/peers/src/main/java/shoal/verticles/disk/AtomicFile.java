@@ -89,6 +89,13 @@ public final class AtomicFile {
         }
     }
 
+    /** @throws IOException if the target is the input, under any name */
+    public static void requireOtherThan(Path input, Path target) throws IOException {
+        if (Files.exists(input) && Files.exists(target) && Files.isSameFile(input, target)) {
+            throw new IOException(target + " is what this command reads, and stays. Choose another --out.");
+        }
+    }
+
     /** One line that names the file, for a disk that is full or broken. */
     public static IOException unwritable(Path file, IOException failure) {
         return new IOException(

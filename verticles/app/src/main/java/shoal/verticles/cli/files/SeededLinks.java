@@ -2,7 +2,6 @@ package shoal.verticles.cli.files;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -12,7 +11,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.machine.settings.OwnAddresses;
 import shoal.verticles.store.StoredFile;
 
@@ -53,7 +51,7 @@ final class SeededLinks {
                         List.of());
         if (folder != null) {
             Files.createDirectories(folder);
-            AtomicFile.write(folder.resolve(file.metainfo().name() + ".torrent"), ByteBuffer.wrap(link.toTorrent()));
+            TorrentOutput.write(folder.resolve(file.metainfo().name() + ".torrent"), link);
         }
         return link;
     }

@@ -81,7 +81,12 @@ public final class TorrentCommand implements Callable<Integer> {
                 .with(announce, List.of(), servers);
         String name = file.getFileName() + ".torrent";
         Path target = out == null ? file.resolveSibling(name) : Files.isDirectory(out) ? out.resolve(name) : out;
-        AtomicFile.write(target, ByteBuffer.wrap(link.toTorrent()));
+        if (target.equals(out)) {
+            AtomicFile.requireOtherThan(file, target);
+            AtomicFile.write(target, ByteBuffer.wrap(link.toTorrent()));
+        } else {
+            TorrentOutput.write(target, link);
+        }
         if (jsonOption.isJson()) {
             var line = new LinkedHashMap<String, Object>();
             line.put("name", metainfo.name());

@@ -1,6 +1,7 @@
 package shoal.verticles.cli.model;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Locale;
@@ -76,14 +77,19 @@ public final class ConvertCommand implements Callable<Integer> {
                 environment, modelName, wanted, out.toAbsolutePath().resolveSibling(""));
         var progress = new ProgressDisplay(environment);
         String label = String.valueOf(out.getFileName());
+        Path beside = out.resolveSibling(ProjectorNames.forModel(label));
         Path projector;
         try {
+            // A model that is replaced takes its projector along.
+            if (Files.exists(beside) && !Files.exists(out) && ProjectorConverter.hasEncoder(source.folder())) {
+                throw new IOException(beside + " exists, and the projector of " + label
+                        + " would replace it. Write the model under another name, or delete that file.");
+            }
             ModelConverter.convert(
                     source.folder(),
                     out,
                     source.type(),
                     (done, total) -> progress.tell(new Progress(label, done, total)));
-            Path beside = out.resolveSibling(ProjectorNames.forModel(label));
             projector = ProjectorConverter.convert(source.folder(), beside, source.type()) ? beside : null;
         } catch (MalformedException refused) {
             throw new MalformedException(modelName + ": " + refused.getMessage(), refused);

@@ -85,10 +85,15 @@ public final class SplitCommand implements Callable<Integer> {
 
     /** The folder is to be complete by itself. A rendezvous that watches it passes the hidden name over. */
     private Path copy(Path projector, String name) throws IOException {
+        Path target = directory.resolve(name);
+        if (Files.exists(target) && Files.mismatch(projector, target) >= 0) {
+            throw new IOException(
+                    target + " is another projector, and stays. Choose another --out, or delete it and split again.");
+        }
         Path partial = directory.resolve("." + name);
         try {
             Files.copy(projector, partial, StandardCopyOption.REPLACE_EXISTING);
-            return Files.move(partial, directory.resolve(name), StandardCopyOption.ATOMIC_MOVE);
+            return Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
         } finally {
             Files.deleteIfExists(partial);
         }

@@ -94,6 +94,25 @@ class TransferCommandsTest {
     }
 
     @Test
+    void torrentReplacesNeitherAnotherProgramsTorrentNorItsInput() throws IOException {
+        Path file = Files.write(directory.resolve("model.gguf"), new byte[5]);
+        Path torrent = directory.resolve("model.gguf.torrent");
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"torrent", "--v1", file.toString()}));
+        String published =
+                Files.readString(torrent, StandardCharsets.ISO_8859_1).replaceFirst("^d", "d10:created by9:mktorrent");
+        Files.writeString(torrent, published, StandardCharsets.ISO_8859_1);
+
+        refused("was not written by Shoal, and stays", "torrent", file.toString());
+        assertEquals(published, Files.readString(torrent, StandardCharsets.ISO_8859_1));
+        refused("is what this command reads", "torrent", file.toString(), "--out", file.toString());
+        refused("is what this command reads", "join", file.toString(), "--out", file.toString());
+        assertEquals(5, Files.size(file));
+        assertEquals(0, Main.run(Environment.ofProcess(), new String[] {
+            "torrent", file.toString(), "--out", torrent.toString()
+        }));
+    }
+
+    @Test
     void torrentOfWhatIsNoFileIsRefusedInOneLine() throws IOException {
         refused(
                 "missing.gguf does not exist.",
