@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -52,6 +54,14 @@ final class ReadmeIT {
         if (testbed != null) {
             testbed.close();
         }
+    }
+
+    @Test
+    @Order(0)
+    @EnabledOnOs(OS.LINUX)
+    void otherAccountsDoNotSeeTheInvitationInTheListOfProcesses() {
+        String shown = laptop.machine().process.info().commandLine().orElseThrow();
+        assertTrue(shown.contains(" join ") && !shown.contains("sh1-"), shown);
     }
 
     @Test

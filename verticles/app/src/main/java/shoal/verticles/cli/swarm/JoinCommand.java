@@ -24,6 +24,7 @@ import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.common.VectorModule;
 import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.config.ProfileException;
+import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;
 import shoal.verticles.launcher.Machine;
@@ -92,6 +93,9 @@ public final class JoinCommand implements Callable<Integer> {
             if (shards.isEmpty() || InvitationCode.isMeant(words.getFirst()) && !Files.exists(shards.getFirst())) {
                 throw new ProfileException("--out needs the shards to put together: shoal join SHARD... --out FILE");
             }
+            for (Path shard : shards) {
+                AtomicFile.requireOtherThan(shard, out);
+            }
             environment
                     .out()
                     .printf(Locale.ROOT, "%s  %,d bytes%n", out, new ModelSplitter().join(shards, out, !unverified));
@@ -101,6 +105,7 @@ public final class JoinCommand implements Callable<Integer> {
         if (typed.toLowerCase(Locale.ROOT).endsWith(".gguf") || unverified) {
             throw new ProfileException("shards are put together into a file. Name it with --out FILE.");
         }
+        ProcessArguments.hide(words);
         InvitationCode code = words.isEmpty() ? null : parse(typed);
         if (!machineOptions.begin(MachineStore.MEMBER)) {
             return CommandLine.ExitCode.OK;
