@@ -155,7 +155,7 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
 
     /**
      * Unites two histories, which arise where the owner's store was copied or restored from a backup. The result supersedes both: it
-     * keeps every removal, and every admission that fits.
+     * keeps every removal, and every admission that fits, and is private if either is.
      */
     public Roster merge(Roster other) {
         var ended = new HashSet<>(removed);
@@ -171,7 +171,8 @@ public record Roster(long version, Charter charter, List<Member> members, Set<Lo
                         ended.add(member.serial()); // A membership that no roster lists could never be removed.
                     }
                 });
-        return next(Math.max(version, other.version), charter, List.copyOf(byKey.values()), ended);
+        Charter stricter = other.charter.isPrivate() ? charter.madePrivate() : charter;
+        return next(Math.max(version, other.version), stricter, List.copyOf(byKey.values()), ended);
     }
 
     private static Roster next(long version, Charter charter, List<Member> members, Set<Long> removed) {

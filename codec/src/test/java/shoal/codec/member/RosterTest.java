@@ -317,4 +317,12 @@ final class RosterTest {
                         "a", "shoal", false, List.of(), List.of(), models, 0, Map.of(), Map.of("k", tooLong)));
         makers.forEach(maker -> assertThrows(IllegalArgumentException.class, maker));
     }
+
+    @Test
+    void aBackupFromBeforeTheSwarmWasPrivateMakesNoStandby() {
+        Roster backup = FOUNDED.with(new Member(1, id(1), "laptop", Right.COMPUTE, true, false, List.of()));
+        Roster united = backup.merge(backup.with(CHARTER.madePrivate()));
+        assertTrue(united.charter().isPrivate());
+        assertEquals(0, united.successors().count());
+    }
 }
