@@ -102,6 +102,45 @@ final class CacheStoryTest {
     }
 
     @Test
+    void anUnstoredConversationKeepsItsModelLoadedForAnHour(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.story(directory)) {
+            Computer desk = testbed.on("desk").up().awaitStart();
+            desk.command("pull", Checkout.MODEL.toString());
+            desk.request("POST", "/v1/completions", "{\"prompt\":\"Once\",\"max_tokens\":1,\"store\":false}");
+            Testbed.await(
+                    () -> desk.get("/v1/shoal/loads").at("/models/0/expires_in").asInt(0) > 3000,
+                    () -> desk.command("ps"));
+        }
+    }
+
+    @Test
+    void aChatThatIsDeletedWhileShoalIsOffTakesItsCacheAlong(@TempDir Path directory) throws Exception {
+        try (Testbed testbed = Checkout.story(directory)) {
+            testbed.withOptions(
+                    SHORT_PROMPTS,
+                    "--set=compute.givesWay=false",
+                    "--set=coordinator.nodes=2",
+                    "--set=coordinator.groups=never");
+            Computer desk = testbed.on("desk").up(Checkout.MODEL.toString());
+            Computer laptop =
+                    testbed.on("laptop").join(desk.invitation("--no-standby")).awaitStart();
+            desk.awaitLine("ready on ")
+                    .start("chat", "--tokens=1")
+                    .tell("My PIN is 4711. ".repeat(30))
+                    .tell("/save bank")
+                    .closeInput()
+                    .awaitSuccess();
+            awaitOwners(1, desk, laptop);
+            desk.crash();
+
+            desk.command("rm", "bank");
+            assertEquals(0, owners(desk));
+            desk.restart().awaitStart();
+            awaitOwners(0, laptop);
+        }
+    }
+
+    @Test
     void aMachineThatCannotDeleteIsNamed(@TempDir Path directory) throws Exception {
         try (Testbed testbed = Checkout.story(directory)) {
             Computer desk = testbed.on("desk")

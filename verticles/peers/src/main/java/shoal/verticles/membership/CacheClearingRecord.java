@@ -55,7 +55,7 @@ public final class CacheClearingRecord extends ReplicatedRecord<Map<CacheClearin
     }
 
     /** It takes effect on a full disk too. A count starts from the clock, so that a store from a backup repeats none. It blocks. */
-    synchronized void clear(String owner) {
+    public synchronized void clear(String owner) {
         var key = new Key(owner, Math.floorMod(book.machine().hash().toBytes()[0], SLOTS));
         hear(offerOf(Map.of(key, Math.max(book.stampMillis(), value().getOrDefault(key, 0L) + 1))), book.self());
     }

@@ -42,6 +42,7 @@ import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.disk.KvCacheFolder;
+import shoal.verticles.membership.CacheOwners;
 import shoal.verticles.store.StoreFileMover;
 import shoal.verticles.store.StoredFile;
 
@@ -98,6 +99,12 @@ public final class PrefixStore {
     /** Deletes the files there that may be of any swarm, since an earlier version has written them. */
     public static void deleteUnowned(Path folder) throws IOException {
         KvCacheFolder.deleteKept(folder, name -> KvCacheFileName.of(name).isUnowned());
+    }
+
+    /** Deletes the files there of the clients without a person's key. */
+    public static void deleteCommon(Path folder) throws IOException {
+        KvCacheFolder.deleteKept(
+                folder, name -> KvCacheFileName.of(name).owner().id().equals(CacheOwners.COMMON));
     }
 
     /** All files with a sound header and size. Damaged ones are dropped on the way. */

@@ -27,7 +27,10 @@ import shoal.verticles.cli.machine.MachineStore;
 import shoal.verticles.cli.machine.ModelApiClient;
 import shoal.verticles.cli.machine.SavedChats;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.membership.CacheOwners;
+import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
+import shoal.verticles.prefix.PrefixStore;
 import shoal.verticles.store.OfflineStoreListing;
 import shoal.verticles.store.PartialHttpDownload;
 import tools.jackson.databind.JsonNode;
@@ -71,9 +74,8 @@ public final class RmCommand implements Callable<Integer> {
             var chats = new SavedChats(environment);
             if (chats.has(file) && !sourcesOnly && (machine == null || !isListed(file, machine))) {
                 chats.delete(file);
-                if (machine != null && machine.isRunning()) {
-                    machine.give(
-                            new Order.ClearCaches("")); // Nothing tells which of the account's caches are this chat's.
+                if (machine != null) {
+                    clearOwnCaches(machine);
                 }
                 environment.println(
                         json
@@ -125,6 +127,16 @@ public final class RmCommand implements Callable<Integer> {
         ModelList list = machine.book().models().list();
         return Stream.of(typed, new ModelName(typed).shown())
                 .anyMatch(name -> list.find(name).filter(ModelEntry::isListed).isPresent());
+    }
+
+    /** Nothing tells which of the account's caches are a chat's. Without Shoal, the other machines hear of it at its next start. */
+    private static void clearOwnCaches(MachineStore machine) throws IOException {
+        if (machine.isRunning()) {
+            machine.give(new Order.ClearCaches(""));
+        } else {
+            machine.book().clearings().clear(CacheOwners.COMMON);
+            PrefixStore.deleteCommon(new SwarmStore(machine.path()).caches());
+        }
     }
 
     private void removeModel(ModelApiClient swarm, JsonNode model) throws IOException, InterruptedException {
