@@ -51,12 +51,13 @@ final class SourcesStoryTest {
     private Testbed testbed;
     private Computer desk;
 
-    /** A download stalls before its last byte until this is complete. */
+    /** A download stalls before its last byte until this is complete, unless it is a set's first part. */
     private volatile CompletableFuture<Void> lastBytes = CompletableFuture.completedFuture(null);
 
     @BeforeEach
     void begin() throws IOException {
         server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.setExecutor(Thread::startVirtualThread);
         server.createContext("/", exchange -> {
             try (exchange) {
                 byte[] file = files.get(exchange.getRequestURI().toString());
@@ -70,11 +71,13 @@ final class SourcesStoryTest {
                     exchange.sendResponseHeaders(206, 1);
                     exchange.getResponseBody().write(file[0]);
                 } else {
+                    boolean isFirstPart = exchange.getRequestURI().getPath().contains("-00001-of-");
+                    CompletableFuture<Void> stall = isFirstPart ? CompletableFuture.completedFuture(null) : lastBytes;
                     downloads.add(exchange.getRequestURI().toString());
                     exchange.sendResponseHeaders(200, file.length);
                     exchange.getResponseBody().write(file, 0, file.length - 1);
                     exchange.getResponseBody().flush();
-                    lastBytes.join();
+                    stall.join();
                     exchange.getResponseBody().write(file[file.length - 1]);
                 }
             }
@@ -176,6 +179,48 @@ final class SourcesStoryTest {
         desk.command("cp", "other", web + "/team.gguf");
         assertNotEquals(0, update.awaitExit());
         assertTrue(update.said().contains("changed that name meanwhile"), update::said);
+    }
+
+    @Test
+    void aCancelledPullFreesItsFilesWhileAnotherOneStalls() throws Exception {
+        List<byte[]> parts = SplitSets.of(Checkout.MODEL);
+        files.put("/tales-00001-of-00002.gguf", parts.getFirst());
+        files.put("/tales-00002-of-00002.gguf", parts.getLast());
+        desk.up().awaitStart();
+        var secondPart = new CompletableFuture<Void>();
+        lastBytes = secondPart;
+        Run pull = desk.start("pull", web + "/tales-00001-of-00002.gguf");
+        Testbed.await(() -> downloads.contains("/tales-00002-of-00002.gguf") && hasFile("tales-"), pull::said);
+        stalledUpdate("/slow.gguf", 1);
+
+        desk.command("rm", web + "/tales-00001-of-00002.gguf");
+        secondPart.complete(null);
+        Testbed.await(() -> !hasFile("tales-"), () -> "the first part stays");
+    }
+
+    @Test
+    void whatAUserHasGivenANameOutlastsUpAndAnotherFileOfThatName() throws Exception {
+        Path law = Files.write(directory.resolve("model.gguf"), Checkout.variant(1));
+        Path cooking =
+                Files.write(Files.createDirectory(directory.resolve("b")).resolve("model.gguf"), Checkout.variant(2));
+        desk.up().awaitStart().command("pull", law.toString());
+        desk.command("cp", "model.gguf", "model.gguf", "--system", "Cite the law.");
+        String weights = digest("model.gguf");
+
+        Run pull = desk.attempt("pull", cooking.toString());
+        assertTrue(pull.said().contains("stays as model-earlier.gguf"), pull::said);
+        assertEquals("", show("model.gguf").path("system").asString(""));
+        assertEquals("Cite the law.", show("model-earlier.gguf").path("system").asString());
+        assertEquals(weights, digest("model-earlier.gguf"));
+        assertTrue(answers("model-earlier.gguf"), testbed::said);
+
+        desk.command("cp", "model.gguf", "model.gguf", "--system", "Name a dish.");
+        for (int start = 0; start < 2; start++) {
+            desk.command("down");
+            desk.machine().awaitExit();
+            desk.up(cooking.toString()).awaitLine("ready on ");
+            assertEquals("Name a dish.", show("model.gguf").path("system").asString());
+        }
     }
 
     @Test

@@ -1,6 +1,7 @@
 package shoal.verticles.models;
 
 import java.io.IOException;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -16,7 +17,7 @@ import shoal.verticles.membership.ModelListRecord;
 
 /**
  * The members delete a model whose name is given to other weights. If it came from a user's file that is gone, theirs are its last
- * copies, so it stays under another name. Refusing the new one instead would break the scripts that replace a model.
+ * copies, so it stays under another name. So does one that the user has changed. Refusing the new one instead would break the scripts that replace a model.
  */
 public final class DisplacedModels {
     private DisplacedModels() {}
@@ -43,8 +44,20 @@ public final class DisplacedModels {
 
     /** For the user, who gives the old name away. */
     public static String note(ModelEntry old, ModelEntry kept) {
-        return "the earlier " + old.name() + " stays as " + kept.name()
-                + ", since a member may have its last copy. To delete it: shoal rm " + kept.name();
+        return note(old, kept, "a member may have its last copy");
+    }
+
+    private static String note(ModelEntry old, ModelEntry kept, String reason) {
+        return "the earlier " + old.name() + " stays as " + kept.name() + ", since " + reason
+                + ". To delete it: shoal rm " + kept.name();
+    }
+
+    /** For a model whose own system prompt, parameters or adapter the next one of its name does not get. It blocks. */
+    static void keepChanged(ModelsContext host, ModelEntry old, Consumer<String> notes) throws IOException {
+        ModelListRecord book = host.book().models();
+        ModelEntry kept = renamed(book.list(), old, Objects.requireNonNull(old.files()), book.stampFor(old.name()));
+        book.put(kept);
+        notes.accept(note(old, kept, "it has its own system prompt, parameters or adapter"));
     }
 
     /** Call it before these weights get the name. It blocks. @param survey is asked only if it decides */

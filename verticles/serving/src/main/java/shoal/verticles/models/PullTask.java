@@ -92,19 +92,27 @@ final class PullTask {
         boolean isElsewhere = resolver.isElsewhere(name.typed());
         ModelFiles files = withLastProjector(isElsewhere ? fromWeb() : resolved());
         boolean isSavedOver = isSavedOver(files.root());
-        if (!isSavedOver) {
-            DisplacedModels.keep(host, name.shown(), files.root(), disks::survey, pull::warn);
-        }
         ModelPreset published = isElsewhere ? ModelPreset.NONE : resolver.preset(name.typed());
         ModelPreset preset = published;
         earlier = listed(); // It may have got a system prompt during the download.
-        // Another folder's file of the same name is another model.
-        if (earlier != null
-                && earlier.files() instanceof ModelFiles before
-                && (before.root().equals(files.root())
-                        || !earlier.isCopy() && (isSavedOver || !PullTarget.meansFile(name.typed())))) {
-            preset = hasOwnPreset(earlier, published) ? earlier.preset() : published;
-            files = files.with(earlierOverlays(before, files));
+        ModelEntry changed = null;
+        if (earlier != null && earlier.files() instanceof ModelFiles before) {
+            // Another folder's file of the same name is another model.
+            boolean isUpdate = before.root().equals(files.root())
+                    || !earlier.isCopy() && (isSavedOver || !PullTarget.meansFile(name.typed()));
+            boolean hasOwnPreset = hasOwnPreset(earlier, published);
+            if (isUpdate) {
+                preset = hasOwnPreset ? earlier.preset() : published;
+                files = files.with(haveOneShape(before, files) ? before.overlays() : Overlays.NONE);
+            }
+            if (!isUpdate && hasOwnPreset || !before.overlays().equals(files.overlays())) {
+                changed = earlier;
+            }
+        }
+        if (changed != null) {
+            DisplacedModels.keepChanged(host, changed, pull::warn);
+        } else if (!isSavedOver) {
+            DisplacedModels.keep(host, name.shown(), files.root(), disks::survey, pull::warn);
         }
         host.disk()
                 .noteSource(new PulledSource(
@@ -159,16 +167,11 @@ final class PullTask {
                 .orElse(files);
     }
 
-    /** Those that the model was given under its own name outlast an update, unless the weights have another shape. */
-    private Overlays earlierOverlays(ModelFiles before, ModelFiles now) {
-        boolean fits = before.facts().architecture().equals(now.facts().architecture())
+    /** Only then does an adapter or draft file outlast an update. */
+    private static boolean haveOneShape(ModelFiles before, ModelFiles now) {
+        return before.facts().architecture().equals(now.facts().architecture())
                 && before.facts().layers() == now.facts().layers()
                 && before.facts().hidden() == now.facts().hidden();
-        if (!fits && !before.overlays().isEmpty()) {
-            pull.warn("the new weights have another shape, so the adapter or draft file of " + name.shown()
-                    + " is left out");
-        }
-        return fits ? before.overlays() : Overlays.NONE;
     }
 
     private ModelFiles fromWeb() throws IOException {

@@ -81,7 +81,10 @@ final class UpModels {
         for (String name : names) {
             files.add(find(name));
             String file = seededName(files.getLast());
-            given.put(file, Models.ownPreset(name, environment).withNames(UpPresets.names(environment, name, file)));
+            ModelPreset preset =
+                    Models.ownPreset(name, environment).withNames(UpPresets.names(environment, name, file));
+            given.put(
+                    file, book == null ? preset : withUsersChanges(book.models().list(), file, preset));
             Path projector = projectorOptions.find(name, files.getLast());
             if (projector != null) {
                 projectors.put(files.getLast(), projector);
@@ -89,6 +92,15 @@ final class UpModels {
         }
         List<ModelEntry> staying = book == null ? List.of() : onlyOnMembers(book);
         return seeds(given, (list, all) -> list.merge(new ModelList(staying)).naming(all, System.currentTimeMillis()));
+    }
+
+    /** What {@code cp} or {@code create} has given a model under its own name stays. An earlier {@code --chat-template} does not. */
+    private static ModelPreset withUsersChanges(ModelList list, String file, ModelPreset preset) {
+        return list.find(ModelList.nameOf(file, preset))
+                .filter(entry -> entry.state() == ModelEntry.State.PULLED && !preset.changesAnswers())
+                .map(entry -> entry.file().equals(file) ? entry.preset().withChatTemplate("") : entry.preset())
+                .orElse(preset)
+                .withNames(preset.names());
     }
 
     /**
