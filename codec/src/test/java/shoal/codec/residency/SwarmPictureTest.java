@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.codec.serving.PlainSurroundings.id;
 
+import com.sun.management.ThreadMXBean;
+import java.lang.management.ManagementFactory;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -174,5 +176,22 @@ class SwarmPictureTest {
         assertEquals(shown, card.trainedFor().size());
         assertEquals(capability.equals("vision"), card.sees());
         assertTrue(!card.isStarting() && clusterState().model("unread").isStarting());
+    }
+
+    /** The allocated bytes stand for the work, since they do not depend on the clock. */
+    @Test
+    void aListingOfTenTimesTheNamesCostsAboutTenTimesAsMuch() {
+        var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        var bytes = new ArrayList<Long>();
+        load("name0", ModelState.Phase.LOADED, "");
+        for (int names : List.of(50, 500)) {
+            IntStream.range(models.size(), names).forEach(number -> pull("name" + number, false));
+            SwarmPicture swarm = clusterState();
+            assertEquals(names, swarm.models().size()); // The first call loads classes.
+            long before = threads.getCurrentThreadAllocatedBytes();
+            assertEquals(names, swarm.models().size());
+            bytes.add(threads.getCurrentThreadAllocatedBytes() - before);
+        }
+        assertTrue(bytes.getLast() < 15 * bytes.getFirst(), bytes::toString);
     }
 }

@@ -36,9 +36,13 @@ import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
 import shoal.codec.models.ModelFacts;
+import shoal.codec.serving.ResumePoints;
+import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.SamplingState;
 import shoal.verticles.api.http.AnonymousConnectionLimiter;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.ApiMetrics;
@@ -261,6 +265,48 @@ final class ApiVerticleTest {
         assertEquals(
                 List.of("id: 1000000000"),
                 body.lines().filter(line -> line.startsWith("id: ")).toList());
+    }
+
+    /** A client may have heard more from the former coordinator than this one has written so far. */
+    @Test
+    void aResumedStreamEndsOnceItsWordsProveToBeOthers() throws Exception {
+        HttpRequest first = HttpRequest.newBuilder(URI.create(url))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(
+                        "{\"prompt\": \"a\", \"stream\": true, \"stream_options\": {\"resumable\": true}}"))
+                .build();
+        var token = new JobMessage.GenerationEvent.Token(
+                List.of(new ReplyEvent.Text("Yes")),
+                List.of(),
+                new ChosenToken(5, -1, List.of(), SamplingState.START),
+                Provenance.NONE,
+                -1);
+        try (Stream<String> lines =
+                http.send(first, HttpResponse.BodyHandlers.ofLines()).body()) {
+            bus.tell(started.get(), token);
+            String chunk =
+                    lines.filter(line -> line.startsWith("data: ")).findFirst().orElseThrow();
+            String id = JsonMapper.shared()
+                    .readTree(chunk.substring("data: ".length()))
+                    .required("id")
+                    .asString();
+            var heard = new ResumePoints();
+            heard.add("Yes");
+            HttpResponse<Stream<String>> resumed = http.send(
+                    HttpRequest.newBuilder(URI.create(url).resolve("/v1/shoal/streams/" + id))
+                            .header("Last-Event-ID", String.valueOf(heard.add("No")))
+                            .build(),
+                    HttpResponse.BodyHandlers.ofLines());
+            assertEquals(200, resumed.statusCode());
+
+            bus.tell(started.get(), token);
+            bus.tell(started.get(), token);
+            String next = resumed.body()
+                    .filter(line -> line.startsWith("data: "))
+                    .findFirst()
+                    .orElseThrow();
+            assertTrue(next.contains("other_wording"), next);
+        }
     }
 
     @Test

@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
@@ -91,6 +93,16 @@ final class RequestFootprintTest {
                 + times(count, part) + "}]}";
     }
 
+    private static String withTools(int count) {
+        String parameters = IntStream.range(0, 26)
+                .mapToObj(number -> "'p" + number + "':{'type':'string','description':'some words'}")
+                .collect(Collectors.joining(",", "{'type':'object','properties':{", "}}"));
+        return IntStream.range(0, count)
+                .mapToObj(number ->
+                        "{'type':'function','function':{'name':'f" + number + "','parameters':" + parameters + "}}")
+                .collect(Collectors.joining(",", "{'messages':[{'role':'user','content':'a'}],'tools':[", "]}"));
+    }
+
     private static CompletableFuture<HttpResponse<String>> send(String route, String body) {
         return server.send(route.equals(KEPT) ? KEPT + "%032x".formatted(KEPT_IDS.incrementAndGet()) : route, body);
     }
@@ -115,6 +127,7 @@ final class RequestFootprintTest {
                                 "/v1/completions",
                                 "its choices",
                                 "{'prompt':" + times(64, "'a'") + ",'suffix':" + text + "}"),
+                        arguments(CHAT, "small values", withTools(1000)),
                         arguments("/v1/embeddings", "its vectors", "{'input':" + times(2000, "'a'") + "}"),
                         arguments("/api/embed", "its vectors", "{'input':" + times(2000, "'a'") + "}"),
                         arguments(
