@@ -25,6 +25,11 @@ public final class DraftPolicy {
     /** Once in so many steps a draft is longer than seems best, and once in twice as many there is none, to measure those sizes. */
     private static final int PROBE_STEPS = 32;
 
+    /** A draft block below this chance is tried only once in so many steps, since each try changes a GPU's graphs. */
+    private static final double POOR_BLOCK_CHANCE = 0.1;
+
+    private static final int POOR_BLOCK_STEPS = 512;
+
     private final StepCosts costs = new StepCosts();
     private final DraftAcceptanceStats acceptance = new DraftAcceptanceStats();
     private final DraftModelBudget model = new DraftModelBudget();
@@ -226,8 +231,9 @@ public final class DraftPolicy {
             }
             chance *= acceptance.overall(draft, Source.BLOCK, depth).value();
         }
+        boolean isPoor = acceptance.overall(draft, Source.BLOCK, 0).value() < POOR_BLOCK_CHANCE;
         // A swarm verifies these tokens one step later than a single process does.
-        boolean probes = (steps + 1) % (2 * PROBE_STEPS) <= 1;
+        boolean probes = (steps + 1) % (isPoor ? POOR_BLOCK_STEPS : 2 * PROBE_STEPS) <= 1;
         return Math.min(step.most(), probes ? best + 1 : best);
     }
 

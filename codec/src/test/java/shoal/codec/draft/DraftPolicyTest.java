@@ -75,6 +75,36 @@ class DraftPolicyTest {
         assertTrue(answer(policy, new int[1], reply, true, 1).steps() < 30);
     }
 
+    /** On a GPU, each try of the block makes CUDA record its graphs anew. */
+    @Test
+    void aBlockThatNeverHitsIsSeldomTriedAndTakenUpAgainWhenItDoes() {
+        var policy = new DraftPolicy();
+        stepsWithBlock(policy, false);
+        int tries = stepsWithBlock(policy, false);
+        assertTrue(tries > 0 && tries <= 8, tries + " tries");
+        stepsWithBlock(policy, true);
+        assertEquals(2048, stepsWithBlock(policy, true));
+    }
+
+    /** Of 2,048 steps. A step takes 4 ms, and each drafted token a quarter of that. */
+    private static int stepsWithBlock(DraftPolicy policy, boolean hits) {
+        var draft = new Draft(new int[1], Set.of(), Sampling.GREEDY);
+        int drafting = 0;
+        int next = 1;
+        for (int step = 0; step < 2048; step++) {
+            draft.clear();
+            int depth = policy.blockDepth(draft, DraftPolicy.Step.alone(1));
+            if (depth > 0) {
+                drafting++;
+                policy.offer(
+                        draft, List.of(new Proposal(hits ? next : 0, Proposal.Source.BLOCK)), LongestMatch::propose);
+            }
+            policy.learn(1 + depth, depth > 0, depth, 4000 + 1000 * depth);
+            draft.isRejectedBy(next++);
+        }
+        return drafting;
+    }
+
     private record Work(int steps, int questions) {}
 
     /** A step takes 45 ms and 5 for each token. @param offset what the draft model adds to the last token; the replies count up */
