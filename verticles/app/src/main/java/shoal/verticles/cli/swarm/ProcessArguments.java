@@ -33,7 +33,7 @@ final class ProcessArguments {
                     memory.writeBytes("x".repeat(bytes.length()));
                 }
             }
-        } catch (IOException notLinux) {
+        } catch (IOException | IndexOutOfBoundsException notLinux) {
             // SECURITY.md advises the prompt there.
         }
     }
