@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.cli.Endings.assertRefused;
 
+import java.awt.image.BufferedImage;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.ConnectException;
@@ -23,11 +24,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import javax.imageio.ImageIO;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import shoal.verticles.TinyModels;
 import shoal.verticles.hub.LocalHub;
 import shoal.verticles.lab.Run;
 import shoal.verticles.machine.client.AdminClient;
@@ -127,6 +130,22 @@ final class NamesStoryTest {
         hub.files.put("tales.gguf", Checkout.variant(4));
         assertTrue(said(ann, "pull", PUBLISHED).contains("replaces"));
         assertTrue(said(ann, "show", PUBLISHED, "--json").contains("\"size\":" + Checkout.variant(4).length));
+    }
+
+    @Test
+    void aSavedChatKeepsItsPictures() throws Exception {
+        Path model = directory.resolve("made/seeing.gguf");
+        TinyModels.writeSeeing(0, model);
+        Path picture = directory.resolve("a.png");
+        ImageIO.write(new BufferedImage(64, 64, BufferedImage.TYPE_INT_RGB), "png", picture.toFile());
+        ann.command("pull", model.toString());
+        Pattern length = Pattern.compile("prompt of ([\\d,]+) tokens");
+
+        String unbroken = chat("/set verbose", picture + " What is it?", "/save seen", "And now?");
+        String resumed = chat("/set verbose", "/load seen", "And now?");
+        assertEquals(
+                length.matcher(unbroken).results().toList().getLast().group(1),
+                length.matcher(resumed).results().toList().getLast().group(1));
     }
 
     @Test

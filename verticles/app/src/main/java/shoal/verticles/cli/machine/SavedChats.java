@@ -27,7 +27,8 @@ public final class SavedChats {
     /** @param parameters by Ollama's names */
     public record Chat(String model, @Nullable String system, ObjectNode parameters, List<Message> messages) {}
 
-    public record Message(String role, String content) {}
+    /** @param content a text, or the parts of a question with pictures, as OpenAI's API has them */
+    public record Message(String role, Object content) {}
 
     private final @Nullable Path folder;
 

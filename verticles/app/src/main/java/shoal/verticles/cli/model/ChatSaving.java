@@ -2,6 +2,7 @@ package shoal.verticles.cli.model;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.verticles.cli.machine.ModelApiClient;
@@ -78,7 +79,9 @@ final class ChatSaving {
         ArrayNode messages = body.set("parameters", chat.parameters()).putArray("messages");
         conversation.describe().path("messages").forEach(messages::add);
         chat.messages()
-                .forEach(each -> messages.addObject().put("role", each.role()).put("content", each.content()));
+                .forEach(each -> messages.addObject()
+                        .put("role", each.role())
+                        .put("content", conversation.shown(each.content())));
         String made = swarm.create(name, body);
         if (ModelName.areSame(name, chat.model())) {
             conversation.reset(); // The model now brings these messages itself.
@@ -105,7 +108,8 @@ final class ChatSaving {
                 conversation.messages.stream()
                         .filter(message -> !"system".equals(message.get("role")))
                         .map(message -> new SavedChats.Message(
-                                String.valueOf(message.get("role")), conversation.shown(message.get("content"))))
+                                String.valueOf(message.get("role")),
+                                Objects.requireNonNullElse(message.get("content"), "")))
                         .toList());
     }
 }

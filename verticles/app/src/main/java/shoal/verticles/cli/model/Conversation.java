@@ -121,7 +121,7 @@ abstract class Conversation {
     final void restore(String name, SavedChats.Chat chat) {
         reset();
         settings.take(chat.parameters());
-        chat.messages().forEach(each -> messages.add(ChatPrompt.message(each.role(), each.content())));
+        chat.messages().forEach(each -> messages.add(Map.of("role", each.role(), "content", each.content())));
         savedAs = name;
     }
 
