@@ -114,6 +114,7 @@ final class CacheStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aChatThatIsDeletedWhileShoalIsOffTakesItsCacheAlong(@TempDir Path directory) throws Exception {
         try (Testbed testbed = Checkout.story(directory)) {
             testbed.withOptions(

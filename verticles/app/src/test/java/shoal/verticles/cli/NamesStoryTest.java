@@ -133,6 +133,30 @@ final class NamesStoryTest {
     }
 
     @Test
+    @Tag("deep")
+    void aSplitReplacesNoOtherProjector() throws Exception {
+        Path model = directory.resolve("made/seeing.gguf");
+        TinyModels.writeSeeing(0, model);
+        Path shards = directory.resolve("shards");
+        String[] split = {"split", model.toString(), "--shards=1", "--out=" + shards};
+        ann.command(split);
+        ann.command(split);
+
+        Path other = Files.writeString(shards.resolve("mmproj-seeing.gguf"), "another");
+        assertRefused("is another projector", ann.attempt(split));
+        assertEquals("another", Files.readString(other));
+    }
+
+    @Test
+    @Tag("deep")
+    void runGivesNoVectorOfATextsBeginning() {
+        ann.command("pull", TinyModels.file("../embeddings/bert").normalize().toString());
+        assertTrue(ann.command("run", "bert.gguf", "a ".repeat(254)).startsWith("["));
+        assertRefused("longer than the 256 tokens", ann.attempt("run", "bert.gguf", "a ".repeat(255)));
+    }
+
+    @Test
+    @Tag("deep")
     void aSavedChatKeepsItsPictures() throws Exception {
         Path model = directory.resolve("made/seeing.gguf");
         TinyModels.writeSeeing(0, model);

@@ -182,6 +182,7 @@ final class SourcesStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void aCancelledPullFreesItsFilesWhileAnotherOneStalls() throws Exception {
         List<byte[]> parts = SplitSets.of(Checkout.MODEL);
         files.put("/tales-00001-of-00002.gguf", parts.getFirst());
@@ -199,6 +200,7 @@ final class SourcesStoryTest {
     }
 
     @Test
+    @Tag("deep")
     void whatAUserHasGivenANameOutlastsUpAndAnotherFileOfThatName() throws Exception {
         Path law = Files.write(directory.resolve("model.gguf"), Checkout.variant(1));
         Path cooking =
