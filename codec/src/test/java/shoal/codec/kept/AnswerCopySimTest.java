@@ -18,7 +18,7 @@ final class AnswerCopySimTest {
     @SeedSource(
             value = 2000,
             quick = 60,
-            failed = {-3445581185997071894L, 6172289035280880177L, 4754059480241309001L})
+            failed = {-3445581185997071894L, 6172289035280880177L, 4754059480241309001L, -1269950278848613829L})
     void afterAnyFaultsOneMachineFinishesWhatAnyHolds(long seed) {
         var world = new SimKeepers(seed);
         RandomGenerator random = world.sim.random("faults", 0);
@@ -47,8 +47,14 @@ final class AnswerCopySimTest {
         assertTrue(world.writers().size() <= (hasEnded && !mayBeLost ? 0 : 1), () -> "too many write: " + world.all);
         world.writers().forEach(each -> each.feed(new AnswerCopyInput.Ended(SimKeepers.FINISHED)));
         world.run(45);
+        // A machine may have told of the user's stop just before its crash.
+        boolean isForgotten = world.wasStopped
+                && world.all.stream().anyMatch(each -> each.replica != null && each.replica.isStopped());
         assertTrue(
-                !isHeld || mayBeLost || standbys.stream().anyMatch(each -> each.has(AnswerTranscript::isWhole)),
+                !isHeld
+                        || mayBeLost
+                        || isForgotten
+                        || standbys.stream().anyMatch(each -> each.has(AnswerTranscript::isWhole)),
                 "the answer is lost");
         for (Keeper each : world.all) {
             assertTrue(

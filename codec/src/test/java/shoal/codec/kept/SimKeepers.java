@@ -34,6 +34,9 @@ final class SimKeepers {
     final List<Keeper> all = new ArrayList<>();
     int takeovers;
 
+    /** Whether the user has stopped the answer at a machine that had it. */
+    boolean wasStopped;
+
     private final RandomGenerator random;
     private final Set<NodeId> audience = new HashSet<>();
 
@@ -95,6 +98,7 @@ final class SimKeepers {
 
         void feed(AnswerCopyInput input) {
             if (driver != null) {
+                wasStopped |= input instanceof AnswerCopyInput.Stop;
                 driver.feed(input);
             }
         }
