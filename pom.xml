@@ -54,7 +54,7 @@
     <!-- Libraries: why each is here stands in docs/DEPENDENCIES.md. -->
     <archunit.version>1.5.1</archunit.version>
     <bouncycastle.version>1.87</bouncycastle.version>
-    <hazelcast.version>5.6.0</hazelcast.version>
+    <hazelcast.version>5.7.0</hazelcast.version>
     <jackson.version>3.3.1</jackson.version>
     <jackson2.version>2.23.1</jackson2.version>
     <jazzer.version>0.30.0</jazzer.version>

@@ -8,7 +8,7 @@ import { fields } from "./socket.js";
  * @import { Peer } from "./peer.js"
  * @import { Json } from "./socket.js"
  *
- * @typedef {object} Neighbour A tab that takes part. One of an earlier version never names its peers, and is left out.
+ * @typedef {object} Neighbour A tab that takes part. One that never names its peers is left out.
  * @property {Peer} peer
  * @property {string[]} knows
  * @property {number} signals how many it has sent in this round

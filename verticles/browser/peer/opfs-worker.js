@@ -14,7 +14,7 @@
  */
 
 const HEAD = 8;
-/** The key of a gap. It is no shard's, so an earlier version passes over it. */
+/** The key of a gap. It is no shard's, so no reader takes it for one. */
 const GAP = -(2 ** 31);
 const MAX_LENGTH = 2 ** 31 - 1;
 const OPEN_TRIES = 30;

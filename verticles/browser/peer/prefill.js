@@ -149,7 +149,7 @@ async function nextPart(exchange, patienceMs) {
 }
 
 /**
- * A peer of 0.6 or earlier sends its pieces so. Older browsers lack the native function.
+ * A channel without binary messages carries pieces so. Older browsers lack the native function.
  * @param {string} text
  * @returns {Uint8Array}
  */

@@ -28,7 +28,7 @@ const MOST_RETRIES = 3;
  * @typedef {{kind: string, text: string, names?: string[], count?: number, alternative?: string}} State
  */
 
-/** Whether a stream has beaten. Behind a proxy that buffers, or at an older machine, none does. */
+/** Whether a stream has beaten. Behind a proxy that buffers, none does. */
 let hasHeardBeats = false;
 
 /** The coordinator answered with an error. */
@@ -194,7 +194,6 @@ export async function* events(path, signal, body, onState, patience = 0, onBeat)
   const end = new AbortController();
   let timer = 0;
   let beats = false;
-  let previous = "";
   /** @param {number} millis */
   function wait(millis) {
     clearTimeout(timer);
@@ -217,12 +216,7 @@ export async function* events(path, signal, body, onState, patience = 0, onBeat)
           wait(BEAT_SILENCE_MILLIS);
           onBeat?.();
         } else if (line.startsWith(":{")) onState?.(JSON.parse(line.slice(1)));
-        else if (line.startsWith(": ") && line !== ": keep-alive") {
-          wait(AFTER_A_REASON * SILENCE_MILLIS);
-          // An older machine sends the sentence alone.
-          if (!previous.startsWith(":{")) onState?.(stateOf(line.slice(2)));
-        }
-        previous = line;
+        else if (line.startsWith(": ") && line !== ": keep-alive") wait(AFTER_A_REASON * SILENCE_MILLIS);
         if (!/^(data: )?\{/.test(line)) continue;
         const data = JSON.parse(line.slice(line.indexOf("{")));
         if (data.error) throw new Refusal(data.error);
@@ -237,13 +231,3 @@ export async function* events(path, signal, body, onState, patience = 0, onBeat)
   }
 }
 
-/**
- * @param {string} text
- * @returns {State}
- */
-function stateOf(text) {
-  const [, read, all] = text.replaceAll(",", "").match(/(\d+) of (\d+) tokens/) ?? [];
-  return read
-    ? { kind: "reading_prompt", text, count: (100 * Number(read)) / Number(all) }
-    : { kind: "recovering", text };
-}

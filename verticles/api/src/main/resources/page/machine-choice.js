@@ -26,8 +26,6 @@ export const wayNews = new EventTarget();
 const stored = (name) => (load(name)?.match(/https?:[^"]+/g) ?? []).map(String);
 
 let origins = stored("origins");
-/** Those of machines before 0.7, which may not answer a challenge. */
-let older = stored("older");
 let heardAt = performance.now();
 /** The same by the calendar, which also runs while the device sleeps. */
 let heardOn = Date.now();
@@ -56,13 +54,11 @@ export const unlessAborted = (promise, signal) =>
     promise.then(resolve, reject);
   });
 
-/** @typedef {{origins: string[], members?: string[], older?: string[]}} Origins */
+/** @typedef {{origins: string[], members?: string[]}} Origins */
 
 /** @param {Origins} named by the swarm now. Any other may be a removed machine, and must get no key. */
 export function remember(named) {
   origins = [...new Set([...named.origins, ...(named.members ?? [])])];
-  older = named.older ?? older;
-  save("older", JSON.stringify(older));
   save("origins", JSON.stringify(origins));
 }
 
@@ -121,9 +117,7 @@ const servesPage = (address) =>
  * @param {string} address
  */
 async function knowsKey(address) {
-  const { origin } = new URL(address);
-  const otherwise = older.includes(origin) && servesPage(address);
-  return (await challenge(origin, key)) ?? otherwise;
+  return (await challenge(new URL(address).origin, key)) ?? false;
 }
 
 async function search() {

@@ -7,7 +7,7 @@ import { listMembers } from "./machine-list.js";
 import { qrCode } from "./qr.js";
 
 /**
- * @typedef {{name: string, role: string, online: boolean}} Member
+ * @typedef {{name: string, role: string, online: boolean, version: string, must_upgrade: boolean}} Member
  * @typedef {{model: string, machines: {machine: string, percent: number, off?: boolean}[], whole: boolean, lost_with: string[], trouble: string, mirrors?: string[]}} Copies
  * @typedef {{machine: string, may_invite: boolean, invites_here: boolean, members: Member[], copies?: Copies[]}} Roster
  * @typedef {{code: string, qr: string[], local_only: boolean, line?: string, powershell_line?: string, install_trouble?: string}} Invitation
@@ -81,6 +81,9 @@ function troubles({ members, copies = [] }) {
       ? `${off.slice(0, MOST_NAMED).join(", ")} and ${off.length - MOST_NAMED} more`
       : off.join(", ");
   return [
+    ...members
+      .filter(({ must_upgrade }) => must_upgrade)
+      .map(({ name, version }) => `${name} runs Shoal ${version}, and cannot work with this machine. On the older one, run: shoal upgrade`),
     ...copies.filter(({ trouble }) => trouble).map(({ model, trouble }) => `${model}: ${trouble}`),
     ...(off.length ? [`${named} ${off.length === 1 ? "is" : "are"} off.`] : []),
   ];

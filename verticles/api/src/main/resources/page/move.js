@@ -4,7 +4,6 @@ import { exported, importAll } from "./backup.js";
 import * as conversations from "./conversations.js";
 import { load, save } from "./storage.js";
 
-/** Earlier versions read the first five by their place. */
 const SETTINGS = "key model system theme details temperature top_k top_p min_p repeat_penalty num_ctx".split(" ");
 
 /** @param {import("./conversations.js").Conversation} conversation */

@@ -145,7 +145,7 @@ async function clearCache() {
       pending || older || failed.length ? "Cleared, but not yet everywhere." : "Cleared on every machine.",
       ...failed.map(({ machine, trouble }) => `Not deleted on ${machine}: ${trouble}`),
       pending && "A machine that is off follows when it is back.",
-      older && "A machine with an earlier Shoal may keep a part.",
+      older && "A machine with another version of Shoal follows once it is upgraded.",
       "Your chats stay in this browser.",
     ];
     status.className = failed.length ? "error" : "";

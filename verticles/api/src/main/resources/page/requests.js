@@ -100,7 +100,7 @@ function note({ requests, more, total, whole_swarm, silent, older }) {
     omitted && `Others have ${counted(omitted, "more request")}.`,
     !whole_swarm && "Requests at other machines are left out: only an administrator sees them.",
     silent.length && `No reply from ${silent.join(", ")}, so requests there may be left out.`,
-    older.length && `Requests at ${older.join(", ")} may be left out. Upgrade Shoal there.`,
+    older.length && `Requests at ${older.join(", ")} are left out, since another version of Shoal runs there.`,
   ]
     .filter(Boolean)
     .join(" ");

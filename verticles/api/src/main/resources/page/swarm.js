@@ -134,7 +134,6 @@ function workOf(machine, swarm) {
   const strain = dotted(machine.on_battery && "on battery", machine.in_use && "in use");
   // A role that runs from a profile has no name.
   const work = { name: name || `${role} ${id.slice(0, 8)}`, state, hue: hue(id), strain, glance, figures };
-  // An older coordinator tells of no liars.
   const lie = swarm.liars?.find(({ node }) => node === id);
   if (lie) glance.push(element("small", { class: "lie" }, `It ${lie.charge}. Evidence: ${lie.evidence}`));
   if (state === "lost" || state === "barred") return work;
@@ -184,11 +183,7 @@ function workOf(machine, swarm) {
   return work;
 }
 
-/**
- * An older coordinator tells none of these.
- *
- * @param {Machine} machine
- */
+/** @param {Machine} machine */
 function means({ memory_bytes, used_bytes, tokens_per_second_alone }) {
   return element(
     "small",
@@ -281,7 +276,7 @@ function progress(transfers) {
     .map((source) => ({ source, count: ofAll((each) => each.sources[source] ?? 0) }))
     .filter(({ count }) => count > 0);
   const total = shares.reduce((sum, { count }) => sum + count, 0);
-  // An older node does not tell its sources, which leaves the grey bar underneath.
+  // Bytes without a known source leave the grey bar underneath.
   const parts = [{ hue: "none", from: 0, size: verified }];
   let from = 0;
   for (const { source, count } of shares) {

@@ -20,13 +20,13 @@ worker.addEventListener("message", (event) => {
 });
 
 /**
- * A page that came from its machine names its files. They are replaced all together, or not at all. An older page only adds to them.
+ * A page that came from its machine names its files. They are replaced all together, or not at all. A page from the cache only adds to them.
  * @param {string[]} named
- * @param {boolean} isOlder
+ * @param {boolean} isFromCache
  */
-async function keep(named, isOlder) {
+async function keep(named, isFromCache) {
   const cache = await caches.open(SHELL);
-  const there = isOlder ? (await cache.keys()).map(({ url }) => url) : [];
+  const there = isFromCache ? (await cache.keys()).map(({ url }) => url) : [];
   await cache.addAll([...new Set([scope, ...named.filter(isFile)])].filter((url) => !there.includes(url)));
   // A model may have to load during the very first visit, when the page is not this worker's yet.
   if (named.some((url) => url.endsWith(".wasm"))) await worker.clients.claim();

@@ -43,6 +43,7 @@ import shoal.codec.holders.HolderTable;
 import shoal.codec.holders.Source;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.Main;
 import shoal.verticles.cli.Relaunch;
@@ -171,7 +172,7 @@ final class HolderRig implements AutoCloseable {
                         vertx,
                         Identity.create(),
                         new QuicEndpoint.Settings(
-                                null, List.of(), Role.CLIENT, CLUSTER, null, "bench", QuicEndpoint.PROTOCOL))
+                                null, List.of(), Role.CLIENT, CLUSTER, null, "bench", Protocol.CURRENT))
                 .await();
         PeerConnection peer = endpoint.connect(through).await();
         Context context = vertx.getOrCreateContext();

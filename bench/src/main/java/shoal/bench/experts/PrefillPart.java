@@ -22,6 +22,7 @@ import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.cli.common.ConsoleLog;
 import shoal.verticles.client.BlockingWait;
@@ -64,7 +65,7 @@ final class PrefillPart implements Part {
         QuicEndpoint client = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "bench", QuicEndpoint.PROTOCOL)));
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "bench", Protocol.CURRENT)));
         try (var swarm = new LocalSwarm(Environment.ofProcess(), setup.scratch().resolve("prefill"), "bench")) {
             start(swarm, Role.RENDEZVOUS, "store.seedDirectory=" + model.getParent());
             Endpoint node = start(swarm, Role.NODE, "prefill.serve=true")
@@ -82,7 +83,7 @@ final class PrefillPart implements Part {
                                     () -> client.connect(node),
                                     local.stage(),
                                     () -> local.kind(root),
-                                    local.stage().cacheFormat(),
+                                    local.stage().cacheType(),
                                     told),
                             setup,
                             report);

@@ -122,7 +122,7 @@ final class GpuCheck {
     private void model(Recipe recipe, FileType type) {
         int[] ids = new Random(SEED).ints(40, 0, recipe.vocabulary()).toArray();
         try (RandomSource source = new RandomSource(recipe, type, SEED)) {
-            for (CacheType cache : CacheType.values()) {
+            for (CacheType cache : List.of(CacheType.F32, CacheType.F16, CacheType.Q8_0)) {
                 float[] expected = logits(oracle, source, cache, ids, ids.length);
                 float[] whole = logits(device, source, cache, ids, ids.length);
                 String what = recipe.name() + " in " + type + ", cache " + cache;

@@ -20,6 +20,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
@@ -52,7 +53,7 @@ public final class HomePeer {
     private HomePeer() {
         new Random(1).nextBytes(piece.array());
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("0.0.0.0", PORT), List.of(), Role.NODE, "lab", null, "bench", QuicEndpoint.PROTOCOL);
+                new Endpoint("0.0.0.0", PORT), List.of(), Role.NODE, "lab", null, "bench", Protocol.CURRENT);
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
         endpoint.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));
         endpoint.onStream(

@@ -12,7 +12,7 @@ import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -77,7 +77,7 @@ public final class DivergenceCommand extends BenchCommand {
     protected Report measure() throws IOException {
         Bounds.requireRange("--context", context, 2, ModelConfig.MAX_CONTEXT);
         Bounds.requireRange("--scored", scored, 2, context);
-        List<CacheFormat> caches = cacheTypes.stream().map(CacheFormat::of).toList();
+        List<CacheType> caches = cacheTypes.stream().map(CacheType::of).toList();
         if (!Files.isRegularFile(text)) {
             throw new IllegalArgumentException(text + " is not a file. Check --text.");
         }
@@ -98,9 +98,9 @@ public final class DivergenceCommand extends BenchCommand {
             Bounds.requireRange("--context", context, 2, (long) config.contextLength() - (facts.positions() - context));
             var readings = new ArrayList<TextReading>();
             try {
-                readings.add(new TextReading(reference, StageSettings.of(kernels, facts.positions(), CacheFormat.F32)));
+                readings.add(new TextReading(reference, new StageSettings(kernels, facts.positions(), CacheType.F32)));
                 caches.forEach(cache ->
-                        readings.add(new TextReading(model, StageSettings.of(kernels, facts.positions(), cache))));
+                        readings.add(new TextReading(model, new StageSettings(kernels, facts.positions(), cache))));
                 double[][] divergences = divergences(readings, facts.tokens());
                 report.setting("facts hidden", facts.questions().size())
                         .setting("facts found by the reference", found(recalls(readings.getFirst(), facts)));

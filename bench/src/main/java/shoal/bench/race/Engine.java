@@ -8,9 +8,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -65,13 +65,13 @@ final class Engine implements AutoCloseable {
                 ? CachedWeights.open(threads)
                 : KernelChoice.of(settings).provider().open(settings);
         var config = Architectures.config(file.header());
-        CacheFormat cache = setting.format(
+        CacheType cache = setting.format(
                 Architectures.layout(file.header()),
-                CacheFormat.allowInt8(kernels) && Architectures.prefersInt8(file.header()));
+                CacheType.allowInt8(kernels) && Architectures.prefersInt8(file.header()));
         Stage stage = Architectures.open(
                 file,
                 new LayerRange(0, config.layers() - 1),
-                StageSettings.of(kernels, Math.min(context, config.contextLength()), cache));
+                new StageSettings(kernels, Math.min(context, config.contextLength()), cache));
         return new Engine(file, kernels, stage, threads, (System.nanoTime() - started) / 1e9);
     }
 
@@ -83,9 +83,9 @@ final class Engine implements AutoCloseable {
     /** Their name, and the cache type unless it is f16. */
     String kernels() {
         return kernels.name()
-                + (stage.cacheFormat() == CacheFormat.F16
+                + (stage.cacheType() == CacheType.F16
                         ? ""
-                        : " " + stage.cacheFormat().label());
+                        : " " + stage.cacheType().label());
     }
 
     /** The share of the file that this process has seen in pages of 2 MiB until now. */

@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import shoal.bridge.hash.BlockHashers;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -42,13 +43,7 @@ public final class WarmReceiver {
                     vertx,
                     Identity.create(),
                     new QuicEndpoint.Settings(
-                            new Endpoint("127.0.0.1", 0),
-                            List.of(),
-                            Role.NODE,
-                            "",
-                            null,
-                            "bench",
-                            QuicEndpoint.PROTOCOL)));
+                            new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "", null, "bench", Protocol.CURRENT)));
             await(vertx.deployVerticle(new PieceFetcherVerticle(
                     Environment.ofProcess(), endpoint, store, bus, profile, List.of(Endpoint.parse(arguments[0])))));
             var first = new AtomicLong();

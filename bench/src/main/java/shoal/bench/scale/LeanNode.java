@@ -9,6 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.InstantSource;
 import java.util.List;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.dht.DhtVerticle;
@@ -35,7 +36,7 @@ final class LeanNode {
             Vertx vertx = Vertx.vertx(new VertxOptions().setPreferNativeTransport(true));
             CommandBus bus = CommandBus.install(vertx);
             var settings = new QuicEndpoint.Settings(
-                    new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, CLUSTER, null, "bench", QuicEndpoint.PROTOCOL);
+                    new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, CLUSTER, null, "bench", Protocol.CURRENT);
             QuicEndpoint endpoint =
                     QuicEndpoint.open(vertx, Identity.create(), settings).await();
             System.out.println(endpoint.bound());

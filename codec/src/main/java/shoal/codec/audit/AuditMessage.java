@@ -26,7 +26,7 @@ public sealed interface AuditMessage {
     /** The node's stages of this pipeline are to keep transcripts from now on. @param rows whether they keep their input too */
     record Transcribe(long pipeline, boolean rows) implements AuditMessage {}
 
-    /** Takes {@link Transcribe} back. An older node refuses it, and goes on. */
+    /** Takes {@link Transcribe} back.  */
     record StopTranscribing(long pipeline) implements AuditMessage {}
 
     /** Asks a stage to sign what it did for a sequence's first positions. */

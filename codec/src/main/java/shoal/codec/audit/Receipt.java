@@ -52,7 +52,7 @@ public record Receipt(
         }
     }
 
-    /** @param claim null for a node that signed none: an older one, or one that was lost before it was asked
+    /** @param claim null for a node that signed none, such as one that was lost before it was asked
      * @param audit of another machine that recomputed the stage and got its result, as far as the last audit went; null for none */
     public record Share(
             NodeId node,

@@ -9,8 +9,7 @@ import java.util.regex.Pattern;
  * Everything beside the weights and the tokens that decides the bits of a stage, or of a pipeline. Equal values compute equal bits, unless
  * they depend on the batch.
  *
- * <p>It travels as one {@link #text}, in the fields that older versions know as the order of sums. They compare that text, and look only at
- * its beginning and at its last two marks, so newer marks stand in the middle.
+ * <p>It travels as one {@link #text}. Prefixes and receipts store that text, so its marks and their order are a file format.
  *
  * @param order the name of the CPUs' reduction order, or of a {@link #isCut cut}; empty on a device, which has an order of its own
  * @param device the name of a device's kernels, which has a colon; empty on a CPU
@@ -24,7 +23,7 @@ public record Arithmetic(
     /** The order of kept pages that no machine would repeat to the bit. */
     public static final String ANY = "any";
 
-    /** A text without a mark for its cache means this type, unless a node of Shoal 0.6 or earlier wrote it. */
+    /** A text without a mark for its cache means this type. */
     public static final String F16 = "f16";
 
     public static final String INT8 = "int8";
@@ -32,8 +31,8 @@ public record Arithmetic(
     /** The cache of a pipeline whose stages differ in their type, or in the RoPE that has turned their keys. */
     private static final String MIXED = "mixed";
 
-    /** The types that Shoal 0.6 does not name in the text. */
-    private static final List<String> LATER_CACHES = List.of("q8_0", "f32", F16, MIXED);
+    /** The types whose mark stands before that of {@link Corrected}. That of int8 stands last. */
+    private static final List<String> INNER_CACHES = List.of("q8_0", "f32", F16, MIXED);
 
     private static final Pattern DEVICE_SHARE = Pattern.compile(", (whole|split \\p{XDigit}+)$");
 
@@ -44,7 +43,7 @@ public record Arithmetic(
      * and may have been computed with either.
      */
     public enum Rope {
-        /** The model has one set of factors, or an older node has not told which it took. */
+        /** The model has one set of factors, or a stored file does not say which it took. */
         UNNAMED(""),
         SHORT(", short RoPE"),
         LONG(", long RoPE");
@@ -61,12 +60,13 @@ public record Arithmetic(
         }
     }
 
-    /** Whether the model is computed as its publisher does, where Shoal 0.5 computes it otherwise. */
+    /**
+     * Whether the model is computed as its publisher does, where llama.cpp computes it otherwise. Stored files may be
+     * of either kind.
+     */
     public enum Corrected {
         NO(""),
-        YES(", corrected"),
-        /** Of a pipeline with stages of both versions. */
-        PARTLY(", partly corrected");
+        YES(", corrected");
 
         private final String mark;
 
@@ -84,9 +84,8 @@ public record Arithmetic(
         boolean dependsOnBatch = text.startsWith(BY_BATCH);
         var rest = new StringBuilder(text.substring(dependsOnBatch ? BY_BATCH.length() : 0));
         String cache = cutOff(rest, markOf(INT8)) ? INT8 : F16;
-        Corrected corrected =
-                cutOff(rest, Corrected.PARTLY.mark) ? Corrected.PARTLY : Corrected.of(cutOff(rest, Corrected.YES.mark));
-        for (String type : cache.equals(INT8) ? List.<String>of() : LATER_CACHES) {
+        Corrected corrected = Corrected.of(cutOff(rest, Corrected.YES.mark));
+        for (String type : cache.equals(INT8) ? List.<String>of() : INNER_CACHES) {
             if (cutOff(rest, markOf(type))) {
                 cache = type;
                 break;
@@ -125,7 +124,6 @@ public record Arithmetic(
             return first;
         }
         boolean pagesAgree = agree(stages, Arithmetic::cache) && agree(stages, Arithmetic::rope);
-        Corrected corrected = agree(stages, Arithmetic::corrected) ? first.corrected : Corrected.PARTLY;
         // Kept prefixes carry this hash on the disks, so its input must stay as it is.
         List<String> names = stages.stream()
                 .map(pagesAgree ? Arithmetic::textInLookups : Arithmetic::text)
@@ -133,9 +131,9 @@ public record Arithmetic(
         return new Arithmetic(
                 CUT + Hash256.sha256((names + " " + cut + rounded).getBytes(StandardCharsets.UTF_8)),
                 "",
-                corrected == Corrected.PARTLY || stages.stream().anyMatch(Arithmetic::dependsOnBatch),
+                stages.stream().anyMatch(Arithmetic::dependsOnBatch),
                 pagesAgree ? first.cache : MIXED,
-                corrected,
+                first.corrected,
                 pagesAgree ? first.rope : Rope.UNNAMED);
     }
 
@@ -179,11 +177,6 @@ public record Arithmetic(
         return withNameEnding(share);
     }
 
-    /** For a node that has not told all of its arithmetic. The result equals that of no other stage, even on that node. */
-    public Arithmetic uniqueTo(NodeId node, int stage) {
-        return withNameEnding(", node " + node.toShortHex() + " stage " + stage);
-    }
-
     private Arithmetic withNameEnding(String mark) {
         return device.isEmpty()
                 ? new Arithmetic(order + mark, "", dependsOnBatch, cache, corrected, rope)
@@ -201,9 +194,7 @@ public record Arithmetic(
     }
 
     private Arithmetic withKernels(String name, boolean byBatch) {
-        return corrected == Corrected.PARTLY || !hasOneKindOfPages()
-                ? this
-                : new Arithmetic(name, "", byBatch, cache, corrected, rope);
+        return !hasOneKindOfPages() ? this : new Arithmetic(name, "", byBatch, cache, corrected, rope);
     }
 
     /** Whether both compute the same function, and differ at most in how they round. */
@@ -213,22 +204,14 @@ public record Arithmetic(
 
     /** For tasks, KV backups, journals and provenances. */
     public String text() {
-        return cache.equals(F16) ? textBesideCache() : textNamingCache();
+        return cache.equals(F16)
+                ? textBesideCache()
+                : cache.equals(INT8) ? textBesideCache() + markOf(INT8) : textWith(markOf(cache));
     }
 
-    /** The same with a mark even for {@link #F16}, so that it equals no text in which an older node has left its cache out. */
-    public String textNamingCache() {
-        return cache.equals(INT8) ? textBesideCache() + markOf(INT8) : textWith(markOf(cache));
-    }
-
-    /** For lookups of prefixes. It names no cache but int8, as Shoal 0.6 does not, and the node adds its own type. */
+    /** For lookups of prefixes. It names no cache but int8, as the files do not, and the node adds its own type. */
     public String textInLookups() {
         return cache.equals(INT8) || cache.equals(MIXED) ? text() : textBesideCache();
-    }
-
-    /** For KV backups to and from a node of Shoal 0.6, which names no RoPE. The coordinator knows whether that node's pages are exact. */
-    public String textOfOlderNodes() {
-        return (rope == Rope.LONG ? withRope(Rope.UNNAMED) : this).textInLookups();
     }
 
     /** As Shoal 0.6 has named a file of this stage: without its RoPE's factors and its device's share. */

@@ -38,6 +38,7 @@ public sealed interface Command {
      * @param link a magnet link with further sources of the file, or null
      * @param urgency of its fetch. The same layers may be asked for again, more urgently
      * @param overlays that the layers compute with. With any, infoHash must be the pieces root
+     * @param int8Cache whether the sender asks for an int8 KV cache, which counts where compute.cache is auto
      */
     record LoadShard(
             int shardId,
@@ -47,7 +48,8 @@ public sealed interface Command {
             long size,
             @Nullable String link,
             Urgency urgency,
-            Overlays overlays)
+            Overlays overlays,
+            boolean int8Cache)
             implements Command {
         public static final String NAME = "LOAD_SHARD";
         public static final int MAX_LINK_BYTES = 8192;
@@ -58,7 +60,7 @@ public sealed interface Command {
         }
 
         public LoadShard(int shardId, @Nullable String model, @Nullable LayerRange layers, @Nullable Hash256 infoHash) {
-            this(shardId, model, layers, infoHash, 0, null, Urgency.NOW, Overlays.NONE);
+            this(shardId, model, layers, infoHash, 0, null, Urgency.NOW, Overlays.NONE, false);
         }
 
         public LoadShard {
@@ -143,6 +145,8 @@ public sealed interface Command {
      * @param contextLength most positions that a sequence may take
      * @param close whether the node is to be that stage no longer
      * @param term under which the coordinator works for the model
+     * @param section whether it is some of the loaded layers, which prefill a prompt beside the answering stages
+     * @param int8Cache as {@link LoadShard#int8Cache}
      */
     record ExecuteTask(
             long pipeline,
@@ -157,8 +161,9 @@ public sealed interface Command {
             int contextLength,
             boolean close,
             Term term,
-            @Nullable Senders senders,
-            boolean section)
+            Senders senders,
+            boolean section,
+            boolean int8Cache)
             implements Command {
         public static final String NAME = "EXECUTE_TASK";
         public static final String TASK_TYPE = "ai_inference";
@@ -169,80 +174,16 @@ public sealed interface Command {
             requireRange("context_length", contextLength, 1, Frame.Activation.MAX_POSITION);
         }
 
-        /** For loaded layers as a whole. A {@link #section} is some of them, and needs {@link Abilities#SECTIONS}. */
-        public ExecuteTask(
-                long pipeline,
-                Epoch epoch,
-                int stage,
-                int shardId,
-                LayerRange layers,
-                Hash256 infoHash,
-                @Nullable Contact next,
-                Contact coordinator,
-                ActivationType activations,
-                int contextLength,
-                boolean close,
-                Term term,
-                @Nullable Senders senders) {
-            this(
-                    pipeline,
-                    epoch,
-                    stage,
-                    shardId,
-                    layers,
-                    infoHash,
-                    next,
-                    coordinator,
-                    activations,
-                    contextLength,
-                    close,
-                    term,
-                    senders,
-                    false);
-        }
-
-        /** As an older coordinator sends it, which names no senders. */
-        public ExecuteTask(
-                long pipeline,
-                Epoch epoch,
-                int stage,
-                int shardId,
-                LayerRange layers,
-                Hash256 infoHash,
-                @Nullable Contact next,
-                Contact coordinator,
-                ActivationType activations,
-                int contextLength,
-                boolean close,
-                Term term) {
-            this(
-                    pipeline,
-                    epoch,
-                    stage,
-                    shardId,
-                    layers,
-                    infoHash,
-                    next,
-                    coordinator,
-                    activations,
-                    contextLength,
-                    close,
-                    term,
-                    null);
-        }
-
         public boolean isCoordinator(NodeId peer) {
             return coordinator.id().equals(peer);
         }
 
-        /** Without {@link #senders}, any peer may be the one. */
         public boolean isPreviousStage(NodeId peer) {
-            return stage > 0 && (senders == null || peer.equals(senders.previous()));
+            return stage > 0 && peer.equals(senders.previous());
         }
 
-        /** Without {@link #senders}, any peer may be the one. */
         public boolean isCopiedStage(NodeId peer) {
-            return senders == null || peer.equals(senders.copied());
+            return peer.equals(senders.copied());
         }
 
         @Override
@@ -257,7 +198,9 @@ public sealed interface Command {
      * @param previous the node of the stage before; null for the first stage
      * @param copied the node whose copies of keys and values it may take up; null for none
      */
-    record Senders(@Nullable NodeId previous, @Nullable NodeId copied) {}
+    record Senders(@Nullable NodeId previous, @Nullable NodeId copied) {
+        public static final Senders NONE = new Senders(null, null);
+    }
 
     /**
      * Under which term a coordinator works for a model: a node that has heard of a later one, or of another coordinator's in this one,
@@ -364,7 +307,7 @@ public sealed interface Command {
      * @param size of what it needs, in bytes
      * @param secondsLeft at the rate of late; null while that says nothing
      * @param layersReady how many of its layers, from the first on, the sender has taken over already; null while it has opened none
-     * @param sources bytes by where they came from, under the names in {@link #SOURCES}; empty from an older node
+     * @param sources bytes by where they came from, under the names in {@link #SOURCES}
      */
     record ShardProgress(
             int shardId,

@@ -2,7 +2,6 @@ package shoal.codec.command;
 
 import org.jspecify.annotations.Nullable;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.UncodedFailures;
 
 /** A command or its reply, with its sender and id. */
 public sealed interface Envelope {
@@ -19,10 +18,5 @@ public sealed interface Envelope {
     record Success(String command, String requestId, Result result) implements Envelope {}
 
     /** Not done. The text is for the reader, and the code for the program. */
-    record Failure(String command, String requestId, String error, ErrorCode code) implements Envelope {
-        /** As a peer sends it that knows no codes. */
-        public Failure(String command, String requestId, String error) {
-            this(command, requestId, error, UncodedFailures.ofCommand(error));
-        }
-    }
+    record Failure(String command, String requestId, String error, ErrorCode code) implements Envelope {}
 }

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -21,7 +20,6 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
-import shoal.codec.wire.UncodedFailures;
 import shoal.codec.wire.Urgency;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
@@ -58,11 +56,6 @@ public final class EnvelopeCodec {
 
     /** @throws IllegalArgumentException if the envelope is larger than {@link #MAX_BYTES} */
     public static String write(Envelope envelope) {
-        return write(envelope, false);
-    }
-
-    /** The same. A wish for an int8 KV cache travels beside the commands' records. */
-    public static String write(Envelope envelope, boolean int8Cache) {
         ObjectNode json = JSON.createObjectNode();
         switch (envelope) {
             case Envelope.Request request -> {
@@ -73,9 +66,6 @@ public final class EnvelopeCodec {
                     json.put("to", request.to());
                 }
                 ObjectNode params = params(request.command());
-                if (int8Cache) {
-                    params.put(INT8_CACHE, true);
-                }
                 if (!params.isEmpty()) {
                     json.set("params", params);
                 }
@@ -91,8 +81,7 @@ public final class EnvelopeCodec {
                 json.put("request_id", failure.requestId());
                 json.put("status", "error");
                 json.put("error", failure.error());
-                if (failure.code() != ErrorCode.INTERNAL
-                        || UncodedFailures.ofCommand(failure.error()) != ErrorCode.INTERNAL) {
+                if (failure.code() != ErrorCode.INTERNAL) {
                     json.put("code", failure.code().number());
                 }
             }
@@ -130,6 +119,9 @@ public final class EnvelopeCodec {
                 }
                 putFile(params, "adapter", load.overlays().adapter());
                 putFile(params, "draft", load.overlays().draft());
+                if (load.int8Cache()) {
+                    params.put(INT8_CACHE, true);
+                }
             }
             case Command.UnloadShard unload -> {
                 params.put("shard_id", unload.shardId());
@@ -172,15 +164,15 @@ public final class EnvelopeCodec {
                 if (task.section()) {
                     params.put("section", true);
                 }
-                Command.Senders senders = task.senders();
-                if (senders != null) {
-                    ObjectNode named = params.putObject("senders");
-                    if (senders.previous() != null) {
-                        named.put("previous", senders.previous().toHex());
-                    }
-                    if (senders.copied() != null) {
-                        named.put("copied", senders.copied().toHex());
-                    }
+                if (task.int8Cache()) {
+                    params.put(INT8_CACHE, true);
+                }
+                ObjectNode named = params.putObject("senders");
+                if (task.senders().previous() instanceof NodeId previous) {
+                    named.put("previous", previous.toHex());
+                }
+                if (task.senders().copied() instanceof NodeId copied) {
+                    named.put("copied", copied.toHex());
                 }
             }
             case Command.StandBy stand -> {
@@ -298,23 +290,20 @@ public final class EnvelopeCodec {
                             .put("bytes_per_second", speed.bytesPerSecond())
                             .put("may_reach", speed.mayReach());
                 }
-                if (!has.activations().equals(ActivationType.BASELINE)) {
-                    ArrayNode activations = capabilities.putArray("activations");
-                    has.activations().stream().sorted().forEach(type -> activations.add(type.name()));
-                }
-                if (has.embeds()) {
-                    capabilities.put("embeds", true);
-                }
-                if (!has.architectures().isEmpty()) {
-                    has.architectures().forEach(capabilities.putArray("architectures")::add);
-                }
+                ObjectNode cache = capabilities
+                        .putObject("kv_cache")
+                        .put("setting", has.cache().setting())
+                        .put("context_length", has.cache().contextLength())
+                        .put("keeps_int8", has.cache().keepsInt8())
+                        .put("shares_pages", has.cache().sharesPages());
+                has.cache().f16Prefixes().stream().map(Hash256::toHex).forEach(cache.putArray("f16_prefixes")::add);
                 has.layersOnDisk()
                         .forEach((root, runs) -> runs.forEach(run -> capabilities
                                 .withArrayProperty("layers_on_disk")
                                 .addObject()
                                 .put("pieces_root", root.toHex())
                                 .set("layers", layers(run))));
-                if (has.standsBack()) { // Earlier coordinators know no other reason.
+                if (has.onBattery()) {
                     capabilities.put("on_battery", true);
                 }
                 if (has.inUse()) {
@@ -383,9 +372,6 @@ public final class EnvelopeCodec {
                     }
                     if (task.draftBlock()) {
                         json.put("draft_block", true);
-                    }
-                    if (task.runsAhead()) {
-                        json.put("runs_ahead", true);
                     }
                     if (!task.copies().positions().isEmpty()) {
                         ArrayNode copies = json.putArray("copies");
@@ -523,11 +509,6 @@ public final class EnvelopeCodec {
         }
     }
 
-    /** Whether a request that {@link #readRequest} has accepted was written with that wish. */
-    public static boolean asksForInt8Cache(String text) {
-        return new Fields("", parse(text)).objectOrEmpty("params").flagOr(INT8_CACHE, false);
-    }
-
     /** Reads a reply to a command. @throws MalformedException naming the field that is wrong */
     public static Envelope readReply(String text) {
         Fields json = new Fields("", parse(text));
@@ -538,10 +519,11 @@ public final class EnvelopeCodec {
             return switch (status) {
                 case "success" -> new Envelope.Success(command, requestId, result(command, json.object("result")));
                 case "error" ->
-                    json.has("code")
-                            ? new Envelope.Failure(
-                                    command, requestId, json.text("error"), ErrorCode.ofNumber(json.integer("code")))
-                            : new Envelope.Failure(command, requestId, json.text("error"));
+                    new Envelope.Failure(
+                            command,
+                            requestId,
+                            json.text("error"),
+                            ErrorCode.ofNumber(json.integerOr("code", ErrorCode.INTERNAL.number())));
                 default -> throw new MalformedException("status is '" + status + "', allowed are success, error");
             };
         } catch (IllegalArgumentException refused) {
@@ -584,7 +566,8 @@ public final class EnvelopeCodec {
                         params.longOr("size", 0),
                         params.textOrNull("link"),
                         Urgency.ofText(params.textOr("urgency", "")),
-                        new Overlays(params.fileOrNull("adapter"), params.fileOrNull("draft")));
+                        new Overlays(params.fileOrNull("adapter"), params.fileOrNull("draft")),
+                        params.flagOr(INT8_CACHE, false));
             case Command.UnloadShard.NAME ->
                 new Command.UnloadShard(
                         params.integer("shard_id"), params.layersOrNull("layers"), params.hashOrNull("info_hash"));
@@ -657,8 +640,9 @@ public final class EnvelopeCodec {
                 params.integer("context_length"),
                 params.flagOr("close", false),
                 new Command.Term(params.hash("model"), params.integer("term")),
-                params.has("senders") ? senders(params.object("senders")) : null,
-                params.flagOr("section", false));
+                senders(params.objectOrEmpty("senders")),
+                params.flagOr("section", false),
+                params.flagOr(INT8_CACHE, false));
     }
 
     private static Command.Senders senders(Fields json) {
@@ -704,6 +688,7 @@ public final class EnvelopeCodec {
                                         entry.integer("token"), entry.floatOr("bias", Float.NEGATIVE_INFINITY)))
                         : List.of(),
                 json.textOr("grammar", ""),
+                null,
                 json.integerOr("logprobs", 0),
                 json.longOr("seed", 0));
     }
@@ -742,8 +727,7 @@ public final class EnvelopeCodec {
                         copies(json),
                         json.integerOr("context_length", 0),
                         json.integerOr("snapshot_pages", 0),
-                        json.flagOr("draft_block", false),
-                        json.flagOr("runs_ahead", false));
+                        json.flagOr("draft_block", false));
             case Command.StandBy.NAME -> new Result.StandsBy(json.integer("shard_id"));
             case Command.Generate.NAME ->
                 new Result.Generated(
@@ -767,6 +751,15 @@ public final class EnvelopeCodec {
                                 receipt.hash("hash_out"))));
             default -> throw new MalformedException("there is no reply to " + command);
         };
+    }
+
+    private static Result.KvCacheOffer kvCache(Fields json) {
+        return new Result.KvCacheOffer(
+                json.text("setting"),
+                json.integer("context_length"),
+                json.flagOr("keeps_int8", false),
+                json.flagOr("shares_pages", false),
+                json.hashes("f16_prefixes"));
     }
 
     private static Result.Capabilities capabilities(Fields json) {
@@ -810,9 +803,7 @@ public final class EnvelopeCodec {
                                         speed.longValue("bytes_per_second"),
                                         speed.longValue("may_reach")))
                         : List.of(),
-                has.has("activations") ? activationTypes(has.texts("activations")) : ActivationType.BASELINE,
-                has.flagOr("embeds", false),
-                has.has("architectures") ? has.texts("architectures") : List.of(),
+                kvCache(has.object("kv_cache")),
                 has.has("name") ? has.text("name") : "",
                 has.has("links")
                         ? has.list(
@@ -820,7 +811,7 @@ public final class EnvelopeCodec {
                                 link -> new Result.Link(link.node("node_id"), link.text("way"), link.text("why")))
                         : List.of(),
                 has.has("paging") ? paging(has.object("paging")) : null,
-                has.flagOr("on_battery", false) && !has.flagOr("in_use", false),
+                has.flagOr("on_battery", false),
                 has.flagOr("in_use", false),
                 has.has("layers_on_disk") ? layersOnDisk(has) : Map.of());
     }
@@ -834,13 +825,6 @@ public final class EnvelopeCodec {
     private static Result.Paging paging(Fields json) {
         return new Result.Paging(
                 json.longValue("limit_bytes"), json.has("holds") ? ExpertShare.parse(json.text("holds")) : null);
-    }
-
-    /** Skips names that only a later version knows. */
-    private static Set<ActivationType> activationTypes(List<String> names) {
-        return Arrays.stream(ActivationType.values())
-                .filter(type -> names.contains(type.name()))
-                .collect(Collectors.toSet());
     }
 
     private static Result.HeldCopies copies(Fields task) {

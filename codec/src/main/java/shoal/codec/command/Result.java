@@ -4,7 +4,6 @@ import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
@@ -12,7 +11,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 
 /** What a machine answers when it has done as asked. */
@@ -50,9 +48,7 @@ public sealed interface Result {
      * @param pid of the process, 0 if unknown
      * @param devices that layers could run on beside the CPU
      * @param speeds how fast it was measured to be, for each type of weights that it has run
-     * @param activations the encodings that it can send and receive
-     * @param embeds whether it computes embedding models and rerankers
-     * @param architectures the model families that it runs, and its {@link Abilities}; empty from the oldest
+     * @param cache how it keeps keys and values
      * @param paging null if it cannot page experts
      * @param onBattery whether it spares its battery
      * @param inUse whether its user's other programs need it
@@ -73,9 +69,7 @@ public sealed interface Result {
             Contact contact,
             List<ComputeDevice> devices,
             List<Speed> speeds,
-            Set<ActivationType> activations,
-            boolean embeds,
-            List<String> architectures,
+            KvCacheOffer cache,
             String name,
             List<Link> links,
             @Nullable Paging paging,
@@ -85,8 +79,6 @@ public sealed interface Result {
             implements Result {
         public Capabilities {
             links = List.copyOf(links);
-            activations = Set.copyOf(activations);
-            architectures = List.copyOf(architectures);
             speeds = List.copyOf(speeds);
             devices = List.copyOf(devices);
             loaded = List.copyOf(loaded);
@@ -122,15 +114,35 @@ public sealed interface Result {
                     contact,
                     devices,
                     speeds,
-                    activations,
-                    embeds,
-                    architectures,
+                    cache,
                     name,
                     links,
                     paging,
                     onBattery,
                     inUse,
                     layersOnDisk);
+        }
+    }
+
+    /**
+     * What decides a node's KV cache.
+     *
+     * @param setting its {@code compute.cache}
+     * @param contextLength its {@code compute.contextLength}
+     * @param keepsInt8 whether its kernels and its setting allow an int8 cache where a command asks for one
+     * @param sharesPages whether its sections compute within the KV pages of its answering stage
+     * @param f16Prefixes the models of which it has saved prefixes that only an F16 cache can use
+     */
+    record KvCacheOffer(
+            String setting, int contextLength, boolean keepsInt8, boolean sharesPages, List<Hash256> f16Prefixes) {
+        /** Of a role that computes nothing. */
+        public static final KvCacheOffer NONE = new KvCacheOffer("auto", 0, false, false, List.of());
+
+        public KvCacheOffer {
+            if (!setting.matches("auto|f32|f16|q8_0|int8")) {
+                throw new IllegalArgumentException("the cache's setting is none of auto, f32, f16, q8_0, int8");
+            }
+            f16Prefixes = List.copyOf(f16Prefixes);
         }
     }
 
@@ -256,10 +268,9 @@ public sealed interface Result {
      * @param order in which its kernels add numbers: those of the same order compute the same bits
      * @param outrankedBy the term under which another coordinator works for the model, so that this one's task is refused; 0 if none does
      * @param copies what it was sent of the keys and values of the stage that it takes over from
-     * @param contextLength the longest sequence that it takes; 0 from an older node
+     * @param contextLength the longest sequence that it takes
      * @param snapshotPages how many of the pages a live state or a snapshot takes; 0 if it has neither
      * @param draftBlock whether it can guess tokens ahead
-     * @param runsAhead whether it knows slices with hidden or unverified tokens, and barriers
      */
     record TaskAccepted(
             long pipeline,
@@ -272,44 +283,18 @@ public sealed interface Result {
             HeldCopies copies,
             int contextLength,
             int snapshotPages,
-            boolean draftBlock,
-            boolean runsAhead)
+            boolean draftBlock)
             implements Result {
         public TaskAccepted {
             requireRange("snapshot_pages", snapshotPages, 0, Integer.MAX_VALUE);
         }
 
-        public TaskAccepted(
-                long pipeline,
-                int stage,
-                boolean open,
-                int pages,
-                boolean fresh,
-                String order,
-                int outrankedBy,
-                HeldCopies copies,
-                int contextLength) {
-            this(pipeline, stage, open, pages, fresh, order, outrankedBy, copies, contextLength, 0, false, false);
-        }
-
-        public TaskAccepted(
-                long pipeline,
-                int stage,
-                boolean open,
-                int pages,
-                boolean fresh,
-                String order,
-                int outrankedBy,
-                HeldCopies copies) {
-            this(pipeline, stage, open, pages, fresh, order, outrankedBy, copies, 0);
-        }
-
         public static TaskAccepted closed(long pipeline, int stage) {
-            return new TaskAccepted(pipeline, stage, false, 0, true, "", 0, HeldCopies.NONE);
+            return new TaskAccepted(pipeline, stage, false, 0, true, "", 0, HeldCopies.NONE, 0, 0, false);
         }
 
         public static TaskAccepted outranked(long pipeline, int stage, int by) {
-            return new TaskAccepted(pipeline, stage, false, 0, true, "", by, HeldCopies.NONE);
+            return new TaskAccepted(pipeline, stage, false, 0, true, "", by, HeldCopies.NONE, 0, 0, false);
         }
     }
 

@@ -25,9 +25,6 @@ public final class Overlay {
             + "(tokenizer\\.(chat_template.*|\\w+\\.(eos_token_ids?|suppress_tokens))|general\\.sampling\\..*)");
     private static final String EMBEDDING = "token_embd.weight";
 
-    /** Marks a merged header whose adapter changes more than the matrices of layers and the output, which Shoal 0.4 refuses. */
-    public static final String BEYOND_LAYERS = OF_MODEL + "beyond_layers";
-
     private static final int MAX_RANK = 4096;
 
     private Overlay() {}
@@ -86,11 +83,6 @@ public final class Overlay {
             if (!isAdapter(overlay) || !replaces(model, each)) {
                 tensors.add(new TensorInfo(
                         nameIn(model, overlay, each), each.dimensions(), each.type(), end + each.offset()));
-            }
-            if (isAdapter(overlay)
-                    && (!each.name().matches("(blk|output)\\..*\\.lora_[ab]")
-                            || each.name().contains("ffn_gate_inp_shexp"))) {
-                metadata.put(BEYOND_LAYERS, new MetadataValue.Bool(true));
             }
         }
         return new Gguf(model.version(), metadata, tensors, model.alignment(), model.dataOffset());

@@ -6,7 +6,7 @@ package shoal.codec.group;
  */
 public final class Bursts {
     public static final int MOST_BYTES = 8 << 20;
-    /** A whole measurement sends four times as much. Earlier versions go up to {@link #MOST_BYTES}. */
+    /** A whole measurement sends four times as much.  */
     private static final int LAST_BYTES = 2 << 20;
 
     private static final int FIRST_BYTES = 32 << 10;

@@ -12,9 +12,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.UncodedFailures;
 
 /** {@link GroupMessage}s to frames and back; docs/internals/PROTOCOL.md has the layout. */
 public final class GroupCodec {
@@ -205,20 +203,19 @@ public final class GroupCodec {
     }
 
     private static GroupMessage.Standing standing(ByteCursor in) {
-        String trouble = trouble(in);
+        String trouble = in.readText("trouble", GroupMessage.MAX_TEXT_BYTES);
         long tokens = large(in, "tokens");
         return flag(in, "has figures")
                 ? new GroupMessage.Standing(
-                        trouble, tokens, figures(in), list(in, "helpers", Deal.MAX_HELPERS, () -> trouble(in)))
+                        trouble,
+                        tokens,
+                        figures(in),
+                        list(
+                                in,
+                                "helpers",
+                                Deal.MAX_HELPERS,
+                                () -> in.readText("trouble", GroupMessage.MAX_TEXT_BYTES)))
                 : new GroupMessage.Standing(trouble, tokens);
-    }
-
-    private static String trouble(ByteCursor in) {
-        String trouble = in.readText("trouble", GroupMessage.MAX_TEXT_BYTES);
-        // An old leader reports its helper's refusal whole, with the helper's name before it.
-        return UncodedFailures.ofInvitation(ErrorCode.NOT_FOUND, trouble) == ErrorCode.WAITING
-                ? GroupMessage.Standing.FETCHING
-                : trouble;
     }
 
     private static GroupFigures figures(ByteCursor in) {

@@ -145,8 +145,5 @@ public sealed interface GroupMessage {
     /** A node announces bursts to another one's port for meshes, under a new key. The answer is {@link Opened}. */
     record Expect(Hash256 key) implements GroupMessage {}
 
-    /** @param bitsPerSecond 0 if one of the two nodes is too old to measure it */
-    record Rate(long bitsPerSecond) implements GroupMessage {
-        public static final Rate UNKNOWN = new Rate(0);
-    }
+    record Rate(long bitsPerSecond) implements GroupMessage {}
 }

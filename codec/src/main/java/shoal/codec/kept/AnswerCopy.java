@@ -25,7 +25,9 @@ public final class AnswerCopy implements Machine<AnswerCopyInput, AnswerCopyEffe
     /** A copy that has heard its writer so recently vouches for it to machines that cannot. */
     private static final long FRESH_NANOS = AnswerReplicator.BEAT_NANOS * 3 / 2;
 
-    /** Shoal 0.5 sends a whole answer in no reply, and only to two standbys. After so many such replies none is expected. */
+    /**
+     * A machine that may not have the answer gets it in no reply. After so many replies without it, none is expected.
+     */
     private static final int MOST_BARE_WHOLES = 5;
 
     private static final int LEAD_STEP = 16;

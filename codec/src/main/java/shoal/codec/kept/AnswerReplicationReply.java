@@ -14,7 +14,7 @@ public sealed interface AnswerReplicationReply {
 
     record Stopped() implements AnswerReplicationReply {}
 
-    /** @param copy null if the asking machine needs none or may have none, and from Shoal 0.5 */
+    /** @param copy null if the asking machine needs none or may have none */
     record Whole(AnswerReplicationRequest.@Nullable Push copy) implements AnswerReplicationReply {}
 
     /**

@@ -15,8 +15,7 @@ import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.Progress;
 
 /**
- * What one machine asks of another about a kept answer. docs/internals/PROTOCOL.md has the bytes. Shoal 0.5 ignores those that follow
- * the fields that it knows.
+ * What one machine asks of another about a kept answer. docs/internals/PROTOCOL.md has the bytes.
  */
 public sealed interface AnswerReplicationRequest {
     /** So many machines get a writer's news. */
@@ -32,7 +31,7 @@ public sealed interface AnswerReplicationRequest {
      *
      * @param rank the receiver's place among the successors, from 1
      * @param ageSeconds since the answer's last news
-     * @param origin comes with a snapshot, unless that is from Shoal 0.5
+     * @param origin comes with a snapshot
      */
     record Push(
             int rank,
@@ -86,7 +85,7 @@ public sealed interface AnswerReplicationRequest {
         var in = new ByteCursor(bytes);
         int rank = (int) in.readVarint("rank", 0, COPIES);
         return rank == 0
-                ? new Probe(in.remaining() > 0 && FrameDecoder.readFlag(in, "wants a copy"))
+                ? new Probe(FrameDecoder.readFlag(in, "wants a copy"))
                 : new Push(
                         rank,
                         (int) in.readVarint("term", 0, MAX_TERM),

@@ -317,7 +317,7 @@ public final class Administration {
 
     /** The owner is the first of them. */
     public List<Member> administrators() {
-        // The owner's machine of 0.2 is listed under another key than it signs with.
+        // A roster of Shoal 0.2 lists the owner's machine under another key than it signs with.
         return roster.members().stream()
                 .filter(member -> member.serial() == swarm() ? hasOwner() : offices.containsKey(Act.Office.of(member)))
                 .toList();

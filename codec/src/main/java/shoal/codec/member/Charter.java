@@ -22,8 +22,8 @@ import shoal.codec.wire.ModelPreset;
  * @param relays that the owner named
  * @param models the names of the models' files
  * @param modelBytes of all of them together
- * @param presets by the names in models; older versions neither write nor read them
- * @param settings profile keys that hold under every coordinator, each with its value as JSON; older versions lack them too
+ * @param presets by the names in models
+ * @param settings profile keys that hold under every coordinator, each with its value as JSON
  */
 public record Charter(
         String name,
@@ -115,7 +115,7 @@ public record Charter(
         out.putVarint(modelBytes);
     }
 
-    /** Presets and settings end the roster, where older versions do not look, and pass them on with its signed bytes. */
+    /** Presets and settings end the roster. A stored one may end before them. */
     void writeLaterFields(ByteWriter out) {
         if (!presets.isEmpty() || !settings.isEmpty()) {
             models.forEach(model -> out.putSizedBytes(

@@ -80,12 +80,10 @@ public record Ledger(List<Entry> entries) {
      * A member that asks again, as after a lost answer, keeps its membership and costs no use.
      *
      * @param machine the applicant's proven key
-     * @param needsWholeModel whether the machine's version can take over only with a copy of all of the model
      * @param serial for a new membership
      * @throws NotAdmittedException with cause and remedy
      */
-    public Redeemed redeem(
-            Frame.Redeem wish, NodeId machine, boolean needsWholeModel, Roster roster, long nowSeconds, long serial) {
+    public Redeemed redeem(Frame.Redeem wish, NodeId machine, Roster roster, long nowSeconds, long serial) {
         Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());
         Entry entry = entries.stream()
                 .filter(each -> each.invitation().ticket().equals(ticket))
@@ -115,10 +113,7 @@ public record Ledger(List<Entry> entries) {
                 serial,
                 machine,
                 roster.freeName(wish.name(), machine),
-                !needsWholeModel
-                                && invitation.right() == Right.COMPUTE
-                                && invitation.mayCoordinate()
-                                && wish.standbyBytes() > 0
+                invitation.right() == Right.COMPUTE && invitation.mayCoordinate() && wish.standbyBytes() > 0
                         ? Right.COORDINATE
                         : invitation.right(),
                 invitation.mayCoordinate()

@@ -9,7 +9,6 @@ import shoal.codec.base.ByteWriter;
 
 /**
  * All that has been signed about a swarm's members: the owner's newest roster, and the administrators' acts. Every member passes both on.
- * Older versions read the roster, and do not look behind it.
  */
 public record SwarmRecords(Signed roster, List<Act> acts) {
     public SwarmRecords {

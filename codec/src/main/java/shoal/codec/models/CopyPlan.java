@@ -125,7 +125,7 @@ public final class CopyPlan {
                 .toList();
         return !dutiesOf(machine).contains(files.root())
                 && !others.isEmpty()
-                && others.stream().allMatch(disk -> disk.isOn() && !disk.isOlder() && disk.hasWhole(files));
+                && others.stream().allMatch(disk -> disk.isOn() && disk.hasWhole(files));
     }
 
     private List<MemberDisk> chooseMirrors(ModelFiles files, boolean isKept) {
@@ -172,14 +172,9 @@ public final class CopyPlan {
                 .map(member -> Objects.requireNonNull(disks.get(member.id())))
                 .filter(disk -> chosen.stream().noneMatch(other -> other == disk) && !isSource(disk, files))
                 .filter(disk -> !(candidates.isOwner(disk.id()) && hasOrigin(files)))
-                .filter(disk -> !disk.isOlder() || firstChoice.contains(disk.id()))
-                .sorted(Comparator.comparingInt(disk -> !hasJob(disk, files) ? 2 : disk.hasWhole(files) ? 0 : 1))
+                .sorted(Comparator.comparingInt(disk -> !disk.mirrors(files.root()) ? 2 : disk.hasWhole(files) ? 0 : 1))
                 .filter(disk -> canServe(disk, files, isKept))
                 .findFirst();
-    }
-
-    private static boolean hasJob(MemberDisk disk, ModelFiles files) {
-        return disk.isOlder() || disk.mirrors(files.root());
     }
 
     /** A new copy of a model that need not stay loaded leaves half of the room to what requests need. */
@@ -332,19 +327,10 @@ public final class CopyPlan {
                                 .anyMatch(each -> each.piecesRoot().equals(file)));
     }
 
-    /** An earlier version evicts a last copy too, and may do so at the same moment. It spares only its user's files and its shares. */
-    private boolean isSafeOnOlder(MemberDisk older, Hash256 file) {
-        return older.report().of(file).filter(held -> held.linkedBytes() > 0).isPresent()
-                || entriesWith(list, file)
-                        .anyMatch(entry -> entry.files() instanceof ModelFiles files
-                                && files.keepers().contains(older.id()));
-    }
-
     /** A machine that has not told of the file may have any piece of it. */
     private boolean hasLastLivingPiece(MemberDisk disk, Hash256 file) {
         List<DiskReport> others = disks.values().stream()
                 .filter(other -> other.isOn() && !other.id().equals(disk.id()) && !other.isDeleting(file))
-                .filter(other -> !other.isOlder() || isSafeOnOlder(other, file))
                 .map(MemberDisk::report)
                 .toList();
         if (DiskReport.cover(others, file)) {

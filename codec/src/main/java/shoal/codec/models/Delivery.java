@@ -52,7 +52,7 @@ public sealed interface Delivery {
         return new Frame.Delivery(ByteBuffer.wrap(out.toBytes()));
     }
 
-    /** Later versions may append fields. @throws MalformedException if the frame is no such message */
+    /**  @throws MalformedException if the frame is no such message */
     static Delivery of(Frame frame) {
         if (!(frame instanceof Frame.Delivery(ByteBuffer message))) {
             throw new MalformedException("frame " + frame.type() + " is no message of a delivery");

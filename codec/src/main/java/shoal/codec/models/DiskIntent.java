@@ -4,7 +4,7 @@ import java.util.Set;
 import shoal.codec.base.Hash256;
 
 /**
- * What a machine means to do with its files. From Shoal 0.7 on, it follows the disk's report.
+ * What a machine means to do with its files.
  *
  * @param mirrored the weights of the models that it copies, or has copied, as a mirror
  * @param deleting the files that it is about to delete, which no other machine may count on. A machine says so before it asks who else has

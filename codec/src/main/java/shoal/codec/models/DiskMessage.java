@@ -1,10 +1,10 @@
 package shoal.codec.models;
 
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
@@ -15,17 +15,11 @@ import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Frame;
 
-/**
- * The field {@code disk} of a {@link Frame.Models}: a report, and what follows it from Shoal 0.7 on. Earlier versions read only the report.
- *
- * @param intent null from an earlier version, which then has no attachment either
- */
+/** What a machine tells of its disk, in a {@link Frame.Models}. */
 public record DiskMessage(
-        DiskReport report,
-        @Nullable DiskIntent intent,
-        @Nullable Attachment attachment) {
+        DiskReport report, DiskIntent intent, @Nullable Attachment attachment) {
     /** Of a machine that has told nothing. */
-    public static final DiskMessage NONE = new DiskMessage(DiskReport.NONE, null, null);
+    public static final DiskMessage NONE = new DiskMessage(DiskReport.NONE, DiskIntent.NONE, null);
 
     private static final int MAX_ROOTS = 1 << 17;
 
@@ -58,12 +52,12 @@ public record DiskMessage(
 
     /** What is worth remembering. A deletion counts only in the reply that tells of it, since no message tells of its end. */
     public DiskMessage lasting() {
-        return new DiskMessage(report, intent == null ? null : new DiskIntent(intent.mirrored(), Set.of()), null);
+        return new DiskMessage(report, new DiskIntent(intent.mirrored(), Set.of()), null);
     }
 
     /** Whether a file has come, gone or become whole, or the sender mirrors other models. More pieces of a download are no news. */
     public boolean isNewsAfter(DiskMessage earlier) {
-        return !Objects.equals(lasting().intent, earlier.lasting().intent)
+        return !intent.mirrored().equals(earlier.intent.mirrored())
                 || !outline().equals(earlier.outline());
     }
 
@@ -80,9 +74,6 @@ public record DiskMessage(
 
     public byte[] toBytes() {
         var out = new ByteWriter().putBytes(report.toBytes());
-        if (intent == null) {
-            return out.toBytes();
-        }
         putRoots(out, intent.mirrored());
         putRoots(out, intent.deleting());
         switch (attachment) {
@@ -106,20 +97,27 @@ public record DiskMessage(
         roots.stream().sorted().forEach(out::putHash);
     }
 
-    /** An attachment of a later version is left out. @throws MalformedException if it is none */
+    /**  @throws MalformedException if it is none */
     public static DiskMessage parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
-        DiskMessage told = readUpToAttachment(in);
-        return told.intent == null ? told : told.with(readAttachment(in));
+        return readUpToAttachment(in).with(readAttachment(in));
+    }
+
+    /**
+     * A stored one may end after its report, or before that report's waits. Zeros stand for the empty lists that it
+     * lacks.
+     */
+    public static DiskMessage parseStored(byte[] bytes) {
+        int emptyLists = 4;
+        return parse(Arrays.copyOf(bytes, bytes.length + emptyLists));
     }
 
     private static DiskMessage readUpToAttachment(ByteCursor in) {
-        return new DiskMessage(
-                DiskReport.read(in), in.remaining() == 0 ? null : new DiskIntent(readRoots(in), readRoots(in)), null);
+        return new DiskMessage(DiskReport.read(in), new DiskIntent(readRoots(in), readRoots(in)), null);
     }
 
     private static @Nullable Attachment readAttachment(ByteCursor in) {
-        return switch ((int) in.readVarint("attachment", 0, Integer.MAX_VALUE)) {
+        return switch ((int) in.readVarint("attachment", 0, 3)) {
             case 1 -> new Reminder();
             case 2 -> new AskSurvey(in.readLong("version"), in.readVarint("watched", 0, 1) == 1);
             case 3 -> new SharedSurvey(in.readLong("version"), readRows(in));

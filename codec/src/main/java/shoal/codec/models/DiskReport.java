@@ -22,7 +22,7 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
     /** Some network file systems claim exabytes. */
     public static final long MAX_ROOM_BYTES = 1L << 50;
 
-    /** Of a machine that has told nothing, as an earlier version does not. */
+    /** Of a machine that has told nothing. */
     public static final DiskReport NONE = new DiskReport(0, 0, List.of(), List.of());
 
     /**
@@ -116,7 +116,6 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
         return read(new ByteCursor(bytes));
     }
 
-    /** Leaves what a later version has appended. */
     public static DiskReport read(ByteCursor in) {
         return new DiskReport(
                 ModelFieldCodec.number(in),
@@ -141,8 +140,6 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
                                 ModelFieldCodec.number(in),
                                 ModelFieldCodec.number(in),
                                 ModelFieldCodec.flag(in))),
-                in.remaining() == 0
-                        ? List.of()
-                        : ModelFieldCodec.list(in, () -> new Wait(in.readHash("root"), ModelFieldCodec.text(in))));
+                ModelFieldCodec.list(in, () -> new Wait(in.readHash("root"), ModelFieldCodec.text(in))));
     }
 }

@@ -51,7 +51,7 @@ public final class MirrorCandidates {
         return half;
     }
 
-    /** The mirrors while all machines are on and have room. Up to Shoal 0.6 these copy every model, and no others do. */
+    /** The mirrors while all machines are on and have room.  */
     public Set<NodeId> firstChoice() {
         return Stream.of(all, areMany() ? ControlPlane.latecomers(all) : List.<Member>of())
                 .flatMap(some -> some.stream().filter(Member::canStandBy).limit(1))

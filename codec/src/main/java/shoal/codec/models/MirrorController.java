@@ -195,13 +195,13 @@ public final class MirrorController implements Machine<MirrorController.Input, M
         if (!disk.isOn()) {
             return disk.state() == MemberDisk.State.UNHEARD && !due.isEmpty();
         }
-        return disk.intent() instanceof DiskIntent intent
-                && (!intent.mirrored().containsAll(due)
-                        || intent.mirrored().stream()
-                                .flatMap(weights -> plan.model(weights).stream())
-                                .anyMatch(files -> due.contains(files.root())
-                                        ? !disk.hasWhole(files)
-                                        : plan.isRelieved(disk.id(), files)));
+        DiskIntent intent = disk.intent();
+        return (!intent.mirrored().containsAll(due)
+                || intent.mirrored().stream()
+                        .flatMap(weights -> plan.model(weights).stream())
+                        .anyMatch(files -> due.contains(files.root())
+                                ? !disk.hasWhole(files)
+                                : plan.isRelieved(disk.id(), files)));
     }
 
     private void remind(CopyPlan plan, long nowNanos) {

@@ -166,7 +166,6 @@ public record ModelEntry(
         return (overlays.isEmpty() ? out : overlays.write(out).putVarint(withheld ? 1 : 0)).toBytes();
     }
 
-    /** Bytes after the known fields are left to later versions. */
     static ModelEntry parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
         var old = new ModelEntry(

@@ -173,7 +173,7 @@ public record Survey(ModelList list, List<Seen> machines) {
                                 0, 0, List.of(new DiskReport.Held(files.root(), unused, 0, 0, 0, 0, "")), List.of())))
                 .toList();
         boolean hasOverlays = files.overlays().all().stream().allMatch(file -> DiskReport.cover(on, file.piecesRoot()));
-        // Shoal 0.2 does not tell what it has.
+        // A machine that has not told of its disk may have anything.
         if (hasOverlays && DiskReport.cover(on, files.root()) || on.contains(DiskReport.NONE)) {
             return Supply.AT_HAND;
         }

@@ -12,7 +12,7 @@ import shoal.codec.member.Member;
  *
  * @param hash the SHA-256 of the key, or of the link's ticket
  * @param linkUntil in seconds since the epoch; 0 for a key
- * @param addedAt in seconds since the epoch; 0 if Shoal 0.4 has made it
+ * @param addedAt in seconds since the epoch; 0 if that was not recorded
  * @param addedOn the name of the machine that has made the secret; empty likewise
  */
 public record Device(long id, long person, String name, Hash256 hash, long linkUntil, long addedAt, String addedOn) {

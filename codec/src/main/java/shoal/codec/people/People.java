@@ -168,7 +168,7 @@ public record People(Map<Long, Person> persons, Map<Long, Device> devices, Set<L
         devices.values().forEach(device -> device.write(out));
         out.putVarint(removed.size());
         removed.stream().sorted().forEach(out::putLong);
-        // Shoal 0.4 reads no further.
+        // A stored list may end here.
         persons.values().forEach(person -> person.writeLaterFields(out));
         devices.values().forEach(device -> device.writeLaterFields(out));
     }

@@ -80,7 +80,10 @@ public record Person(
                 limited.limitRevision);
     }
 
-    /** Shoal 0.4 picks one whole record by its revision, so merged rights need a higher one than each of their sources. */
+    /**
+     * The whole record's revision is stored and signed too, so merged rights need a higher one than each of their
+     * sources.
+     */
     Person above(Person source) {
         return revision > source.revision || mayManage == source.mayManage && dailyTokens == source.dailyTokens
                 ? this

@@ -23,7 +23,7 @@ final class LayerLoadController {
     private enum Purpose {
         STAGE,
         SPARE,
-        /** A load that its node was told to give up. An older node finishes it all the same. */
+        /** A load that its node was told to give up.  It may have finished all the same. */
         ABANDONED,
         UNLOAD
     }

@@ -371,7 +371,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private final HopTimes hops = new HopTimes();
     private State state = State.DOWN;
-    private boolean reportsCacheHits;
     private UnaryOperator<String> turns = user -> user;
     private UnaryOperator<String> scopes = _ -> "";
     private @Nullable Epoch epoch;
@@ -431,12 +430,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     public Scheduler draftingFrom(Proposer lookup, BooleanSupplier hasDraftModel) {
         speculation.useLookupAndGrammars(lookup);
         speculation.useModel(hasDraftModel);
-        return this;
-    }
-
-    /** Asks for {@link Effect.PromptRead} on each hit of the prefix cache. It is off by default, since older callers have no case for it. */
-    public Scheduler reportingCacheHits() {
-        reportsCacheHits = true;
         return this;
     }
 
@@ -1025,7 +1018,6 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    /** A last stage that predates scoring samples one token for such a slice, which tells it apart. */
     private void scored(Sequence sequence, Slice slice, List<Frame.SampledToken> scores) {
         boolean fit = scores.size() == slice.tokenCount();
         for (int i = 0; fit && i < scores.size(); i++) {
@@ -1037,9 +1029,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         } else {
             fail(
                     sequence,
-                    ErrorCode.UNSUPPORTED,
-                    "the node with the last layers is too old to give log probabilities of a prompt."
-                            + " Update Shoal there, or ask without echo");
+                    ErrorCode.MALFORMED,
+                    "the node with the last layers has scored other tokens than the prompt's");
         }
     }
 
@@ -1058,7 +1049,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     private void take(Sequence sequence, Frame.SampledToken sampled) {
-        if (sequence.generated() == 0 && (reportsCacheHits && sequence.cached > 0 || sequence.request.scorePrompt())) {
+        if (sequence.generated() == 0 && (sequence.cached > 0 || sequence.request.scorePrompt())) {
             news.add(new Effect.PromptRead(sequence.id(), sequence.cached, sequence.scores.all()));
         }
         if (sequence.request.endTokens().contains(sampled.token())) {

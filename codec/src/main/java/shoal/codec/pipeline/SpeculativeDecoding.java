@@ -312,7 +312,7 @@ final class SpeculativeDecoding {
 
     /** A last stage keeps sampling after a hidden draft token that was wrong. A grammar could find no token there, and fail the whole micro-batch. */
     private boolean canHide(Sequence sequence) {
-        return traits.runsAhead() && !hasGrammar(sequence);
+        return !hasGrammar(sequence);
     }
 
     private static boolean hasGrammar(Sequence sequence) {

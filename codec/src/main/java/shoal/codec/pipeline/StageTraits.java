@@ -11,19 +11,12 @@ import shoal.codec.wire.BatchHead;
  * @param rooms of each stage; the list is emptied if none of them takes snapshots
  * @param mostTokens that fit one frame at the widest cut
  * @param draftBlock whether the last stage can guess tokens ahead
- * @param runsAhead whether all stages know {@link Slice#HIDDEN} and {@link Slice#unverified}
  * @param hasStrangers whether one of them must not see token ids
  * @param rowBytes what a token takes at the widest cut
  * @param contextLength the longest sequence that each of them takes
  */
 public record StageTraits(
-        List<Room> rooms,
-        int mostTokens,
-        boolean draftBlock,
-        boolean runsAhead,
-        boolean hasStrangers,
-        int rowBytes,
-        int contextLength) {
+        List<Room> rooms, int mostTokens, boolean draftBlock, boolean hasStrangers, int rowBytes, int contextLength) {
     public static final StageTraits PLAIN = new StageTraits(List.of(), BatchHead.MAX_TOKENS, false);
 
     public StageTraits {
@@ -31,12 +24,8 @@ public record StageTraits(
         requireRange("tokens of a frame", mostTokens, Sequence.MOST_CATCH_UP, BatchHead.MAX_TOKENS);
     }
 
-    public StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock, boolean runsAhead, boolean hasStrangers) {
-        this(rooms, mostTokens, draftBlock, runsAhead, hasStrangers, 0, Integer.MAX_VALUE);
-    }
-
     public StageTraits(List<Room> rooms, int mostTokens, boolean draftBlock) {
-        this(rooms, mostTokens, draftBlock, false, false);
+        this(rooms, mostTokens, draftBlock, false, 0, Integer.MAX_VALUE);
     }
 
     /** One stage's memory. @param snapshotPages how many of the pages a live state or a snapshot takes; 0 if it has none */

@@ -30,8 +30,6 @@ import shoal.codec.wire.Frame;
  *   <li>Terms only fence: a node refuses the work of a term that is older than one that it has seen. A primary that the nodes back
  *       raises its term above any that it hears of, so a later term alone deposes nobody.
  * </ul>
- *
- * <p>Older versions have no leases. Among them the later term wins.
  */
 public final class Succession implements Machine<Succession.Input, Succession.Effect> {
     private static final int MOST_POLLED = 5;
@@ -45,7 +43,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         record Works(NodeId other, int term) implements Input {}
 
         /**
-         * Another coordinator that takes leases is a primary beside this one.
+         * Another coordinator  is a primary beside this one.
          *
          * @param hasPipeline whether this one has
          */
@@ -69,8 +67,8 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         /** A node is there. It counts until it is {@link Lost}. */
         record Found(NodeId node) implements Input {}
 
-        /** @param lease whom the node backs; null for a node whose version has no leases */
-        record Reported(NodeId node, Frame.@Nullable Lease lease) implements Input {}
+        /** @param lease whom the node backs */
+        record Reported(NodeId node, Frame.Lease lease) implements Input {}
 
         /** This machine has slept, which its monotonic clock may not show. */
         record Woke() implements Input {}
@@ -136,6 +134,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
      * A node's last word.
      *
      * @param fresh whether it came since this coordinator began to look or to work
+     * @param lease null until it has answered
      */
     private record Witness(boolean fresh, Frame.@Nullable Lease lease) {}
 
@@ -208,10 +207,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     /** Whether this is the primary, and may give the node work. */
     public boolean mayUse(NodeId node) {
         Witness witness = witnesses.get(node);
-        return isWorking()
-                && witness != null
-                && witness.fresh()
-                && (witness.lease() == null || self.equals(holder(witness)));
+        return isWorking() && witness != null && witness.fresh() && self.equals(holder(witness));
     }
 
     /** Whether this is the primary, and a node holds its lease. */
@@ -224,9 +220,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     public boolean isConfirmed(long nowNanos) {
         return isWorking()
                 && (nowNanos - workingSince >= LEASE.toNanos()
-                        || witnesses.values().stream()
-                                .allMatch(witness ->
-                                        witness.fresh() && (witness.lease() == null || holder(witness) != null)));
+                        || witnesses.values().stream().allMatch(witness -> witness.fresh() && holder(witness) != null));
     }
 
     /** Returns the nodes on whose next word a decision waits. Of many that still back another it names a few, and the next when those yield. */
@@ -378,16 +372,19 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         }
     }
 
-    /** An older version takes no leases, so a primary that has just started or woken may be backed although that one leads by right. */
+    /**
+     * A primary that has just started or woken may be backed although another leads by right, so it yields unless the
+     * nodes compare the two.
+     */
     private boolean keepsTheLead(int theirs) {
-        boolean keeps = isBacked() && (lastNanos >= unsettledUntil || lastNanos >= drowsyUntil && hasRivalWithLeases());
+        boolean keeps = isBacked() && (lastNanos >= unsettledUntil || lastNanos >= drowsyUntil && hasKnownRival());
         if (keeps) {
             raiseTerm(theirs);
         }
         return keeps;
     }
 
-    private boolean hasRivalWithLeases() {
+    private boolean hasKnownRival() {
         return !rivalries.isEmpty() || holders().anyMatch(holder -> !holder.equals(self));
     }
 

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides which KV pages a stage sends next to its spare. A page that several sequences share travels once, and none travels that the spare's
- * {@link KvBackupIndex} or disk has. An older spare tells nothing, and gets each running sequence from its start.
+ * {@link KvBackupIndex} or disk has.
  */
 public final class KvBackupQueue {
     /** A failover drops finished sequences, so a short one's pages travel only for so long after its last step. */
@@ -54,22 +54,12 @@ public final class KvBackupQueue {
     private final Map<Long, Entry> entries = new LinkedHashMap<>();
     private final ArrayDeque<Item> notices = new ArrayDeque<>();
     private boolean isOpen;
-    private boolean hasWindows;
-    private int olderRoom;
 
-    /**
-     * A stream to a spare has opened. A {@link Begin} of session 0 greets it.
-     *
-     * @param room the longest sequence that an older spare is assumed to hold
-     */
-    public void open(boolean isRecent, int room) {
+    /** A stream to a spare has opened. A {@link Begin} of session 0 greets it. */
+    public void open() {
         close();
         isOpen = true;
-        hasWindows = isRecent;
-        olderRoom = room;
-        if (isRecent) {
-            notices.add(new Begin(0, 0, 0));
-        }
+        notices.add(new Begin(0, 0, 0));
         for (Entry entry : entries.values()) {
             entry.sent = 0;
             entry.awaited = 0;
@@ -80,7 +70,6 @@ public final class KvBackupQueue {
 
     public void close() {
         isOpen = false;
-        hasWindows = false;
         notices.clear();
     }
 
@@ -106,8 +95,8 @@ public final class KvBackupQueue {
 
     private void announce(Entry entry) {
         entry.inherited = entries.get(entry.parent) instanceof Entry parent ? Math.min(entry.shared, parent.sent) : 0;
-        entry.isUnanswered = hasWindows;
-        if (hasWindows) {
+        entry.isUnanswered = isOpen;
+        if (isOpen) {
             notices.add(new Begin(entry.session, entry.parent, entry.shared));
         }
     }
@@ -186,9 +175,6 @@ public final class KvBackupQueue {
     }
 
     private int limit(Entry entry, long nowNanos) {
-        if (!hasWindows) {
-            return runs(entry, nowNanos) && entry.confirmed <= olderRoom ? floor(entry.confirmed) : 0;
-        }
         int wanted = runs(entry, nowNanos) || entry.hasGrown && entry.confirmed >= LONG_SEQUENCE ? entry.confirmed : 0;
         // A mirror awaits only tokens of the prompt, which are final.
         return entry.isUnanswered
@@ -198,7 +184,7 @@ public final class KvBackupQueue {
 
     /** Shared pages travel as the parent's, where that has room, and the spare forks again afterwards. */
     private @Nullable Item send(Entry entry, int limit, IntUnaryOperator frameEnd) {
-        if (hasWindows && entry.sent < entry.shared && entries.get(entry.parent) instanceof Entry parent) {
+        if (entry.sent < entry.shared && entries.get(entry.parent) instanceof Entry parent) {
             int common = floor(Math.min(Math.min(limit, entry.shared), Math.min(parent.most, parent.length)));
             if (parent.isUnanswered) {
                 return null;

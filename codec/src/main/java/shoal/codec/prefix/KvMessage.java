@@ -11,7 +11,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 
-/** The messages about KV caches that only peers with {@link shoal.codec.wire.ProtocolExtension#KV} take. They share the frame of {@link PrefixMessage}. */
+/** The messages about KV backups, and the progress of transfers. They share the frame of {@link PrefixMessage}. */
 public sealed interface KvMessage {
     int FIRST_NUMBER = 64;
 

@@ -50,7 +50,7 @@ public sealed interface PrefixMessage {
     /** A lookup, which is answered by {@link Found}. */
     record Find(Subject subject) implements PrefixMessage {}
 
-    /** The same among the prefixes that were made to be shared. An older node refuses it. */
+    /** The same among the prefixes that were made to be shared.  */
     record FindMade(Subject subject) implements PrefixMessage {}
 
     record Found(String cache, List<Coverage> coverages) implements PrefixMessage {}

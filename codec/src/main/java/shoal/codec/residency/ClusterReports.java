@@ -23,14 +23,13 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
         return reports.values().stream().map(Dated::report);
     }
 
-    /** The leader comes before an older machine that serves alone. A machine speaks for its own coordinators alone. */
+    /**  A machine speaks for its own coordinators alone. */
     Stream<CoordinatorCard> cards() {
         return coordinators.stream()
                 .filter(reports::containsKey)
                 .flatMap(id -> Objects.requireNonNull(reports.get(id)).report().runners().values().stream()
                         .filter(runner -> runner.card() instanceof CoordinatorCard card
                                 && card.coordinator().equals(id)))
-                .sorted(Comparator.comparing(Runner::replica))
                 .map(runner -> Objects.requireNonNull(runner.card()));
     }
 
@@ -76,7 +75,7 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
     /** The coordinator that says most about the model. */
     Runner foremost(Load load) {
         return runners(load).values().stream()
-                .min(Comparator.comparing(Runner::state).thenComparing(Runner::replica))
+                .min(Comparator.comparing(Runner::state))
                 .orElse(Runner.STARTING);
     }
 
@@ -84,9 +83,8 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
         return runners(load).values().stream().anyMatch(ClusterReports::isReadyLeader);
     }
 
-    /** An older machine that serves alone only finishes its answers, and does not count. */
     private static boolean isReadyLeader(Runner runner) {
-        return runner.state() == Runner.State.READY && !runner.replica();
+        return runner.state() == Runner.State.READY;
     }
 
     private Stream<Demand> demands(String file) {
@@ -94,10 +92,7 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
     }
 
     int running(String file) {
-        return demands(file)
-                .flatMap(demand -> demand.running().values().stream())
-                .mapToInt(count -> count)
-                .sum();
+        return demands(file).mapToInt(Demand::running).sum();
     }
 
     boolean isBusy(String file) {

@@ -18,7 +18,6 @@ import shoal.codec.wire.Duty;
  * @param file empty for a role that has not found its model
  * @param facts null until it has found the model. The chat template does not travel
  * @param trouble why no pipeline stands, as a sentence; else empty
- * @param takesJobs whether its version lets other machines own their answers
  * @param gpuBytes of the model's size, on the GPUs of its pipeline. A {@link Report} carries them apart from the card
  */
 public record CoordinatorCard(
@@ -28,21 +27,14 @@ public record CoordinatorCard(
         Duty duty,
         boolean leads,
         String trouble,
-        boolean takesJobs,
         long gpuBytes) {
     public CoordinatorCard(
-            NodeId coordinator,
-            String file,
-            @Nullable ModelFacts facts,
-            Duty duty,
-            boolean leads,
-            String trouble,
-            boolean takesJobs) {
-        this(coordinator, file, facts, duty, leads, trouble, takesJobs, 0);
+            NodeId coordinator, String file, @Nullable ModelFacts facts, Duty duty, boolean leads, String trouble) {
+        this(coordinator, file, facts, duty, leads, trouble, 0);
     }
 
     public CoordinatorCard withGpuBytes(long bytes) {
-        return new CoordinatorCard(coordinator, file, facts, duty, leads, trouble, takesJobs, bytes);
+        return new CoordinatorCard(coordinator, file, facts, duty, leads, trouble, bytes);
     }
 
     /** Those that take requests come first, and then those that lead. */
@@ -94,6 +86,6 @@ public record CoordinatorCard(
                         Stream.generate(text)
                                 .limit(in.readCount("capabilities", MAX_CAPABILITIES, 1))
                                 .toList());
-        return new CoordinatorCard(coordinator, file, facts, duty, leads, trouble, true);
+        return new CoordinatorCard(coordinator, file, facts, duty, leads, trouble);
     }
 }

@@ -1,11 +1,9 @@
 package shoal.codec.residency;
 
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -104,21 +102,13 @@ final class CoordinatorReconciler {
                 && (running.model.isHashed() || running.runner.state() == Runner.State.NOT_FOUND);
     }
 
-    /** Two coordinators would contend for the node of an older machine that serves alone, so it is left to that one. */
     private void steer(Running running, Load load, ClusterReports swarm) {
-        var barred = new HashSet<>(load.replicas());
-        swarm.runners(load).forEach((id, runner) -> {
-            if (runner.replica()) {
-                barred.add(id);
-            }
-        });
-        barred.remove(self);
         int neighbours = swarm.all()
                 .flatMapToInt(report -> report.held().stream()
                         .filter(other -> !other.equals(load.file()))
                         .mapToInt(other -> Objects.hash(report.boot(), other)))
                 .sum();
-        var steer = new ResidencyEffect.Steer(load.file(), Set.copyOf(barred), load.lean(), neighbours);
+        var steer = new ResidencyEffect.Steer(load.file(), load.lean(), neighbours);
         if (!steer.equals(running.steered)) {
             running.steered = steer;
             effects.accept(steer);

@@ -8,7 +8,7 @@ package shoal.codec.residency;
  * @param weights the same for all names of the same weights and adapters, which have one coordinator at a time
  * @param bytes 0 if unknown
  * @param kept whether it is loaded unasked, and has no keep-alive unless a request names one
- * @param pinned whether it must stay, because a machine that cannot ask for it to be loaded may use it
+ * @param pinned whether it must stay, because a coordinator from a profile, which cannot ask for it to be loaded, may use it
  */
 public record Loadable(
         String file, String name, String edition, String weights, long bytes, boolean kept, boolean pinned) {

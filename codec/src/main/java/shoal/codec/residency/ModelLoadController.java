@@ -88,7 +88,6 @@ final class ModelLoadController {
         known.putAll(swarm.models());
         turns.observe(plan.values(), swarm, nanos);
         before.values().forEach(this::tend);
-        plan.replaceAll((_, load) -> load.withoutReplicas()); // The plan may come from an older steward.
         lineUp();
         lacksSinceNanos.keySet().retainAll(line);
         yieldsTo.values().retainAll(line);
@@ -129,8 +128,8 @@ final class ModelLoadController {
             evict(load); // Two stewards have loaded copies of one model.
         } else if (swarm.foremost(load).state() == Runner.State.READY) {
             plan.put(file, load.started());
-            if (!swarm.foremost(load).nodes().isEmpty()) {
-                placedOn.put(file, ModelServingNodes.of(swarm.foremost(load)).placed());
+            if (!swarm.foremost(load).nodes().placed().isEmpty()) {
+                placedOn.put(file, swarm.foremost(load).nodes().placed());
             }
         }
     }
@@ -146,7 +145,7 @@ final class ModelLoadController {
         Runner runner = swarm.foremost(load);
         return !swarm.isKept(load.file())
                 && (runner.state() == Runner.State.LACKS_ROOM
-                        || MachineShortage.of(runner) instanceof MachineShortage shortage
+                        || runner.shortage() instanceof MachineShortage shortage
                                 && placedOn.get(load.file()) instanceof List<NodeId> nodes
                                 && shortage.working().containsAll(nodes));
     }
@@ -322,6 +321,6 @@ final class ModelLoadController {
     private void load(Loadable model, @Nullable NodeId starter) {
         owed.remove(model.file());
         displaced.remove(model.file());
-        plan.put(model.file(), new Load(model.file(), model.edition(), ++numbers, starter, false, false, List.of()));
+        plan.put(model.file(), new Load(model.file(), model.edition(), ++numbers, starter, false, false));
     }
 }

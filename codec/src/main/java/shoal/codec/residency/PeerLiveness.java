@@ -142,7 +142,7 @@ final class PeerLiveness {
     }
 
     /**
-     * Chooses whom to watch. A leader goes on leading when the controllers return, and a machine of Shoal 0.5 always runs coordinators, so
+     * Chooses whom to watch. A leader goes on leading when the controllers return, so
      * any machine that has one is watched too.
      *
      * @param coordinates whether coordinators run here

@@ -65,47 +65,36 @@ public record Report(
             out.putText(load.file()).putText(load.edition()).putLong(load.number());
             putId(out, load.starter());
             out.putByte(load.leaving() ? 1 : 0).putByte(load.lean() ? 1 : 0);
-            put(out, load.replicas(), id -> putId(out, id));
         });
         put(out, demands.entrySet(), each -> {
             Demand demand = each.getValue();
-            put(
-                    out.putText(each.getKey()),
-                    demand.running().entrySet(),
-                    at -> putId(out, at.getKey()).putVarint(at.getValue()));
+            out.putText(each.getKey()).putVarint(demand.running());
             out.putVarint(demand.waitedMillis() + 1)
                     .putVarint(demand.idleMillis() + 1)
-                    .putVarint(demand.keepMillis() + 1)
-                    .putByte(demand.resumable() ? 1 : 0);
+                    .putVarint(demand.keepMillis() + 1);
         });
-        put(out, runners.entrySet(), each -> {
-            Runner runner = each.getValue();
-            out.putText(each.getKey())
-                    .putVarint(runner.state().ordinal())
-                    .putHash(Objects.requireNonNullElse(runner.weights(), Hash256.ZERO));
-            putId(out, runner.leader()).putByte(runner.replica() ? 1 : 0).putByte(runner.busy() ? 1 : 0);
-            put(out, runner.nodes(), id -> putId(out, id));
-            put(out, runner.candidates(), id -> putId(out, id));
-        });
+        put(out, runners.entrySet(), each -> put(out.putText(each.getKey()), each.getValue()));
         put(out, held, out::putText);
-        put(
-                out,
-                runners.entrySet(),
-                each -> out.putText(each.getKey()).putText(each.getValue().why()));
-        var cards = new TreeMap<String, CoordinatorCard>();
-        runners.forEach((file, runner) -> {
-            if (runner.card() instanceof CoordinatorCard card) {
-                cards.put(file, card);
-            }
-        });
-        put(out, cards.entrySet(), each -> {
-            each.getValue().write(out.putText(each.getKey()));
-            out.putVarint(each.getValue().gpuBytes());
-        });
         if (!summary.equals(ClusterSummary.NONE)) {
             summary.write(out);
         }
         return new Frame.Residency(out.asBuffer());
+    }
+
+    private static void put(ByteWriter out, Runner runner) {
+        out.putVarint(runner.state().ordinal()).putHash(Objects.requireNonNullElse(runner.weights(), Hash256.ZERO));
+        putId(out, runner.leader()).putByte(runner.busy() ? 1 : 0);
+        put(out, runner.nodes().placed(), id -> putId(out, id));
+        put(out, runner.nodes().replicas(), id -> putId(out, id));
+        out.putVarint(runner.nodes().pipelines()).putByte(runner.shortage() == null ? 0 : 1);
+        if (runner.shortage() instanceof MachineShortage shortage) {
+            put(out, shortage.working(), id -> putId(out, id));
+        }
+        out.putText(runner.why()).putByte(runner.card() == null ? 0 : 1);
+        if (runner.card() instanceof CoordinatorCard card) {
+            card.write(out);
+            out.putVarint(card.gpuBytes());
+        }
     }
 
     private static <T> void put(ByteWriter out, Collection<T> all, Consumer<T> one) {
@@ -117,22 +106,21 @@ public record Report(
         return out.putHash(id == null ? Hash256.ZERO : id.hash());
     }
 
-    /** Bytes after the known fields are left to later versions. @throws MalformedException if it is none */
+    /**  @throws MalformedException if it is none */
     public static Report of(Frame.Residency frame) {
-        var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
-        return decoder.withWords(decoder.report());
+        return new Decoder(new ByteCursor(frame.report().duplicate())).report();
     }
 
     /** The summary that follows a report, or {@link ClusterSummary#NONE}. */
     public static ClusterSummary summaryOf(Frame.Residency frame) {
         var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
-        decoder.withWords(decoder.report());
+        decoder.report();
         return decoder.in.remaining() == 0 ? ClusterSummary.NONE : ClusterSummary.read(decoder.in);
     }
 
     /** Whether requests of that machine's clients run or wait. */
     boolean hasRequests() {
-        return demands.values().stream().anyMatch(demand -> !demand.running().isEmpty() || demand.waitedMillis() >= 0);
+        return demands.values().stream().anyMatch(demand -> demand.running() > 0 || demand.waitedMillis() >= 0);
     }
 
     private record Decoder(ByteCursor in) {
@@ -142,50 +130,27 @@ public record Report(
                     in.readVarint("serial", 0, Long.MAX_VALUE),
                     in.readLong("steward"),
                     in.readVarint("memory", 0, 1L << 50),
-                    list(() ->
-                            new Load(text(), text(), in.readLong("load"), idOrNull(), flag(), flag(), list(this::id))),
+                    list(() -> new Load(text(), text(), in.readLong("load"), idOrNull(), flag(), flag())),
                     map(
                             this::text,
-                            () -> new Demand(
-                                    map(this::id, () -> (int) in.readVarint("requests", 1, 1 << 20)),
-                                    span(),
-                                    span(),
-                                    span(),
-                                    flag())),
-                    map(
-                            this::text,
-                            () -> new Runner(
-                                    Runner.State.values()[
-                                            (int) in.readVarint("state", 0, Runner.State.values().length - 1)],
-                                    hashOrNull(),
-                                    idOrNull(),
-                                    flag(),
-                                    flag(),
-                                    list(this::id),
-                                    list(this::id))),
+                            () -> new Demand((int) in.readVarint("requests", 0, 1 << 20), span(), span(), span())),
+                    map(this::text, this::runner),
                     Set.copyOf(list(this::text)));
         }
 
-        /** An older machine's report ends before what its coordinators say. */
-        Report withWords(Report report) {
-            Map<String, String> words = in.remaining() == 0 ? Map.of() : map(this::text, this::text);
-            Map<String, CoordinatorCard> cards = in.remaining() == 0
-                    ? Map.of()
-                    : map(
-                            this::text,
-                            () -> CoordinatorCard.read(in)
-                                    .withGpuBytes(in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE)));
-            var runners = new HashMap<>(report.runners);
-            runners.replaceAll((file, runner) -> runner.saying(words.getOrDefault(file, ""), cards.get(file)));
-            return new Report(
-                    report.boot,
-                    report.serial,
-                    report.steward,
-                    report.memoryBytes,
-                    report.plan,
-                    report.demands,
-                    runners,
-                    report.held);
+        private Runner runner() {
+            return new Runner(
+                    Runner.State.values()[(int) in.readVarint("state", 0, Runner.State.values().length - 1)],
+                    hashOrNull(),
+                    idOrNull(),
+                    flag(),
+                    new ModelServingNodes(
+                            list(this::id), list(this::id), (int) in.readVarint("pipelines", 1, MAX_ENTRIES)),
+                    flag() ? new MachineShortage(list(this::id)) : null,
+                    text(),
+                    flag()
+                            ? CoordinatorCard.read(in).withGpuBytes(in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE))
+                            : null);
         }
 
         private <T> List<T> list(Supplier<T> one) {

@@ -35,7 +35,7 @@ final class RequestAdmission {
 
     private final Map<String, Long> stuckSinceNanos = new HashMap<>();
 
-    /** Since when a model's leader is one that makes no reports. It may be an older version, or only not have been reached yet. */
+    /** Since when a model's leader is one that makes no reports. It may run from a profile, or only not have been reached yet. */
     private final Map<String, Long> unheardSinceNanos = new HashMap<>();
 
     /** The former weights of a model whose file was saved again. Its coordinators end once they have no request. */
@@ -121,23 +121,21 @@ final class RequestAdmission {
         proven.remove(file);
     }
 
-    /** Each loaded model has one, whose {@link Demand#resumable} keeps an older steward from planning further coordinators. */
-    Map<String, Demand> demands(Set<String> loaded, long nowNanos) {
+    Map<String, Demand> demands(long nowNanos) {
         var all = new HashMap<String, Demand>();
         var wanted = new HashSet<>(byModel.keySet());
         wanted.addAll(ended.keySet());
-        wanted.addAll(loaded);
         wanted.forEach(file -> {
             ModelRequestCounts own = byModel.get(file);
-            Map<NodeId, Integer> running = own == null || own.running() == 0 ? Map.of() : Map.of(self, own.running());
+            int running = own == null ? 0 : own.running();
             long waited = own != null && own.longestWaiting() instanceof Hold first
                     ? (nowNanos - first.sinceNanos) / 1_000_000
                     : -1;
             all.put(
                     file,
                     ended.get(file) instanceof ModelKeepAlive.Wish(long nanos, long keepMillis)
-                            ? new Demand(running, waited, (nowNanos - nanos) / 1_000_000, keepMillis, true)
-                            : new Demand(running, waited, -1, Demand.UNSAID, true));
+                            ? new Demand(running, waited, (nowNanos - nanos) / 1_000_000, keepMillis)
+                            : new Demand(running, waited, -1, Demand.UNSAID));
         });
         return all;
     }
@@ -189,19 +187,19 @@ final class RequestAdmission {
                     || isAbandoned
                             && model.kept()
                             && (hasMetCoordinator || nowNanos - hold.sinceNanos >= PATIENCE_NANOS)) {
-                admit(own, hold); // An older coordinator may serve it.
+                admit(own, hold); // A coordinator from a profile may serve it.
             } else if (isAbandoned && nowNanos - hold.sinceNanos >= PATIENCE_NANOS) {
                 refuse(
                         hold,
                         "no machine that could load " + model.name()
-                                + " answers. Is the owner's machine running, and up to date?");
+                                + " answers. Is the owner's machine running, with the same version of Shoal?");
             } else if (!model.pinned()
                     && swarm.models().values().stream()
                             .anyMatch(other -> other.pinned() && other.weights().equals(model.weights()))) {
                 refuse(
                         hold,
                         model.name()
-                                + " shares its weights with a model that stays loaded for a machine with an older Shoal. Update Shoal there");
+                                + " shares its weights with a model that stays loaded for a coordinator that runs from a profile. End that, or ask for the loaded model");
             } else {
                 break;
             }
@@ -264,7 +262,6 @@ final class RequestAdmission {
                 && plan.keySet().stream().anyMatch(other -> !other.equals(load.file()) && !swarm.isPinned(other));
         // Once a coordinator takes no requests, they wait here for its load, and are told how far that is.
         if (mayGetRoom
-                || runner.replica()
                 || runner.state() == Runner.State.LOADING && !runner.why().isEmpty()
                 || swarm.runners(load).values().stream().allMatch(each -> each.state() == Runner.State.STARTING)) {
             proven.remove(load.file());

@@ -24,7 +24,7 @@ public record RequestStatus(Kind kind, String model, List<String> names, int cou
         MEMORY,
         /** It would fit, but the named model has waited longer. */
         TURN,
-        /** The named model has its weights, and cannot answer for it: it was removed, or an older machine needs it. */
+        /** The named model has its weights, and cannot answer for it: it was removed, or a coordinator from a profile needs it. */
         SAME_WEIGHTS,
         FILES,
         /** The machines that work cannot hold it, and the named ones are off. */

@@ -137,7 +137,7 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 followed,
                 memoryBytes,
                 List.copyOf(plan.values()),
-                admissions.demands(plan.keySet(), nowNanos),
+                admissions.demands(nowNanos),
                 runners.states(),
                 held);
     }
@@ -207,11 +207,11 @@ public final class Residency implements Machine<ResidencyInput, ResidencyEffect>
                 use.expiresInMillis() < 0 ? null : Duration.ofMillis(use.expiresInMillis()),
                 use.running(),
                 runners.stream()
-                        .flatMap(runner -> runner.nodes().stream())
+                        .flatMap(runner -> runner.nodes().all())
                         .distinct()
                         .toList(),
                 runners.stream()
-                        .flatMap(runner -> ModelServingNodes.of(runner).replicas().stream())
+                        .flatMap(runner -> runner.nodes().replicas().stream())
                         .distinct()
                         .toList(),
                 swarm.foremost(load).state() == Runner.State.LOADING);

@@ -29,10 +29,9 @@ public sealed interface ResidencyEffect {
     /**
      * Tell a running coordinator what the other models leave to it.
      *
-     * @param barred the nodes that it must leave alone, until an older machine's coordinator has ended there
      * @param neighbours differs whenever another model's layers have come or gone on some machine
      */
-    record Steer(String file, Set<NodeId> barred, boolean lean, int neighbours) implements ResidencyEffect {}
+    record Steer(String file, boolean lean, int neighbours) implements ResidencyEffect {}
 
     /** @param unloads whether the model leaves the swarm, and not only this coordinator */
     record Stop(String file, boolean unloads) implements ResidencyEffect {}

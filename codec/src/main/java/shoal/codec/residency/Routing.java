@@ -58,9 +58,7 @@ public final class Routing {
                 .toList();
         for (CoordinatorCard card : cards) {
             if (card.duty().takesRequests()) {
-                boolean asJob = wish.isJob
-                        && !swarm.inventory().isPrivate()
-                        && cards.stream().allMatch(CoordinatorCard::takesJobs);
+                boolean asJob = wish.isJob && !swarm.inventory().isPrivate();
                 return swarm.isOwn(card) ? new Route.Here() : new Route.There(card.coordinator(), asJob);
             }
         }

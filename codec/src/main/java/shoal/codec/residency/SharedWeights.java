@@ -48,7 +48,7 @@ public final class SharedWeights {
                 .orElse(file);
     }
 
-    /** An older machine has each name loaded under its own file. That load serves too, or the two would take turns. */
+    /** A load under another name of these weights serves too, or the two would take turns. */
     private static Optional<String> staying(SwarmPicture swarm, String file) {
         return loadsFor(swarm, file)
                 .filter(load -> load.phase() == ModelState.Phase.LOADING || load.phase() == ModelState.Phase.LOADED)

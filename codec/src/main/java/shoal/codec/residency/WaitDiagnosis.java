@@ -58,7 +58,7 @@ final class WaitDiagnosis {
         lastNodes.keySet().retainAll(swarm.models().keySet());
         var waits = new HashMap<String, RequestStatus>();
         for (Load load : plan.values()) {
-            List<NodeId> placed = ModelServingNodes.of(swarm.foremost(load)).placed();
+            List<NodeId> placed = swarm.foremost(load).nodes().placed();
             if (!placed.isEmpty()) {
                 lastNodes.put(load.file(), placed);
             }
@@ -76,7 +76,7 @@ final class WaitDiagnosis {
         Load load = plan.get(file);
         String name = swarm.name(file);
         Runner runner = load == null ? Runner.STARTING : swarm.foremost(load);
-        if (MachineShortage.of(runner) instanceof MachineShortage shortage
+        if (runner.shortage() instanceof MachineShortage shortage
                 && missingMachines(file, shortage, swarm) instanceof RequestStatus missing) {
             return missing.offering(alternative(file, plan, swarm));
         }

@@ -25,7 +25,6 @@ import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CopiedPages;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageTraits;
-import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
@@ -132,7 +131,7 @@ final class ActivePipeline {
 
     /** Of what these stages compute from the start. */
     Provenance provenance() {
-        return Provenance.of(world.hasMetUnnamedCache() ? arithmetic.textNamingCache() : arithmetic.text());
+        return Provenance.of(arithmetic.text());
     }
 
     int pages() {
@@ -161,15 +160,14 @@ final class ActivePipeline {
     /** Returns what the scheduler must know of the stages. */
     Scheduler.Input.Ready joined(List<Result.TaskAccepted> accepted, boolean tried) {
         Pipeline now = pipeline();
-        var routed = new StageFrameRouter(
-                number, now, world::trusts, accepted.getLast().runsAhead(), this::send);
+        var routed = new StageFrameRouter(number, now, world::trusts, this::send);
         route = routed;
         everUsed.addAll(now.nodes());
         arithmetic = now.arithmetic(
                 accepted.stream().map(stage -> Arithmetic.parse(stage.order())).toList(), world::activations);
         pages = accepted.stream().mapToInt(Result.TaskAccepted::pages).min().orElseThrow();
         contextLength = accepted.stream()
-                .mapToInt(ActivePipeline::longestSequence)
+                .mapToInt(Result.TaskAccepted::contextLength)
                 .min()
                 .orElseThrow();
         var fresh = new HashMap<Integer, CopiedPages>();
@@ -192,13 +190,6 @@ final class ActivePipeline {
                 traits(accepted, routed.hasStrangers()));
     }
 
-    /** An older node tells only its pages. */
-    private static int longestSequence(Result.TaskAccepted stage) {
-        return stage.contextLength() > 0
-                ? stage.contextLength()
-                : Math.clamp((long) stage.pages() * PageHashes.PAGE_POSITIONS, 1, Integer.MAX_VALUE);
-    }
-
     private StageTraits traits(List<Result.TaskAccepted> accepted, boolean hasStrangers) {
         int widest = pipeline().hops().stream()
                 .skip(1)
@@ -211,7 +202,6 @@ final class ActivePipeline {
                         .toList(),
                 Math.min(BatchHead.MAX_TOKENS, Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / widest),
                 accepted.getLast().draftBlock() && !hasStrangers,
-                accepted.stream().allMatch(Result.TaskAccepted::runsAhead),
                 hasStrangers,
                 Float.BYTES * widest,
                 contextLength);
@@ -289,7 +279,8 @@ final class ActivePipeline {
                 close,
                 new Command.Term(settings.root(), term.getAsInt()),
                 new Command.Senders(stage == 0 ? null : through.node(stage - 1), replicators.get(shard.layers())),
-                areSections);
+                areSections,
+                world.wantsInt8Cache());
     }
 
     /** A frame that fails this is dropped without a word, since its sender may have been a stage a moment ago. */
@@ -363,5 +354,9 @@ final class ActivePipeline {
 
     void send(int stage, Frame frame) {
         out.accept(new EngineEffect.Send(number, pipeline().epoch(), pipeline().node(stage), frame));
+    }
+
+    List<@Nullable NodeId> mirrors() {
+        return mirrors(world::keepsAnyLayers);
     }
 }

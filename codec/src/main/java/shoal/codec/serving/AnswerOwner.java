@@ -55,7 +55,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
         /** These coordinators may have the model. */
         record Known<M>(List<NodeId> coordinators) implements Input<M> {}
 
-        /** @param index among the answer's tokens. An older coordinator repeats those that are delivered. */
+        /** @param index among the answer's tokens */
         record Token<M>(int attempt, int index, ChosenToken token, Provenance provenance, M message)
                 implements Input<M> {}
 

@@ -8,12 +8,12 @@ import shoal.codec.base.NodeId;
 /** What came of an {@link EngineEffect.Check}. */
 public sealed interface CheckOutcome {
     /**
-     * @param claims of each stage; null where a node is too old to sign
+     * @param claims of each stage
      * @param audits of each stage, the last that agreed; null where none has
      * @param confirmed how many positions audits have confirmed in all stages that can be audited
      * @param lastToken the one after the claims' last position
      */
-    record Passed(List<@Nullable SignedClaim> claims, List<@Nullable SignedClaim> audits, int confirmed, int lastToken)
+    record Passed(List<SignedClaim> claims, List<@Nullable SignedClaim> audits, int confirmed, int lastToken)
             implements CheckOutcome {}
 
     /** @param suspects one of whom is at fault, unless stages were lost meanwhile */

@@ -162,8 +162,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     /** What other machines are told of it. */
     public CoordinatorCard card(NodeId self, String file, ModelFacts facts, long now) {
-        return new CoordinatorCard(
-                self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady(), true);
+        return new CoordinatorCard(self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady());
     }
 
     /**
@@ -529,8 +528,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private void follow(CoordinatorInput.JournalFrame heard) {
         NodeId from = heard.from();
         if (heard.frame() instanceof Frame.JournalOpened(int term)) {
-            // Between leaders that take leases, the nodes decide.
-            if (!heard.takesLeases() || !succession.isBacked()) {
+            // Between leaders that are backed, the nodes decide.
+            if (!succession.isBacked()) {
                 elect(new Succession.Input.Works(from, term));
             } else {
                 elect(new Succession.Input.Rival(from, ready() != null));

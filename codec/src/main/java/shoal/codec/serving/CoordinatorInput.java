@@ -14,10 +14,6 @@ public sealed interface CoordinatorInput
     /** News of leases and of other coordinators. */
     record Election(Succession.Input input) implements CoordinatorInput {}
 
-    /**
-     * Another coordinator has answered {@link CoordinatorEffect.Look} with a frame of its journal.
-     *
-     * @param takesLeases whether its version does
-     */
-    record JournalFrame(NodeId from, boolean takesLeases, Frame frame) implements CoordinatorInput {}
+    /** Another coordinator has answered {@link CoordinatorEffect.Look} with a frame of its journal. */
+    record JournalFrame(NodeId from, Frame frame) implements CoordinatorInput {}
 }

@@ -138,9 +138,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         embedding = embeds == null
                 ? null
                 : new NestedStateMachine<>(new EmbeddingQueue(number, embeds), clock, this::carryOut);
-        mover = world.openKvNetwork() instanceof KvTransport network
-                ? new KvTransferScheduler(network, settings, world, effects::add, clock)
-                : new LegacyKvMover(effects::add, clock);
+        mover = world.kvMover(number, settings, effects::add, clock);
         var context =
                 new SharedReplicaContext(settings, world, term, mover, speeds, clock, effects::add, sectionPositions);
         replicas = new ReplicaSet(number, context, new Computed(), new Placed());

@@ -2,12 +2,9 @@ package shoal.codec.serving;
 
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Checkpoints;
 import shoal.codec.audit.Choosing;
-import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.pipeline.Scheduler;
@@ -40,47 +37,11 @@ public sealed interface EngineEffect extends CoordinatorEffect {
     /** A stage that pages its experts has reported. */
     record Experts(Frame.ExpertReport report) implements EngineEffect {}
 
-    /** A prompt as one pipeline computes it, and the session that holds it. @param scope as {@link Users#scope} */
-    record Prefix(long engine, Pipeline pipeline, String order, List<Integer> prompt, long session, String scope) {}
+    /** A question about KV pages. It is answered by {@link EngineInput.KvReply}s: words of progress, and then one other frame. */
+    record AskKv(long engine, long question, NodeId node, Frame.Prefix frame) implements EngineEffect {}
 
-    /**
-     * Have all stages open the session with the longest beginning of the prompt that the nodes' disks hold.
-     *
-     * @param least a shorter beginning is of no use
-     * @param leastLent files travel only for so many tokens more than the stages' own disks have
-     */
-    record RestorePrefix(Prefix prefix, int least, int leastLent) implements EngineEffect {}
-
-    /** @param mirrors for each stage the node that gets a copy of its file, or null */
-    record KeepPrefix(Prefix prefix, List<@Nullable NodeId> mirrors) implements EngineEffect {}
-
-    /** One sequence in one stage. */
-    record StageSession(Contact node, LayerRange layers, long pipeline, int stage, long session) {
-        /** The layers that both have, or null. */
-        public @Nullable LayerRange sharedWith(StageSession other) {
-            int first = Math.max(layers.first(), other.layers.first());
-            int last = Math.min(layers.last(), other.layers.last());
-            return first <= last ? new LayerRange(first, last) : null;
-        }
-    }
-
-    /**
-     * Append the KV pages of these positions to each target, from the sources that have its layers. It is answered by {@link EngineInput.PagesCopied}.
-     *
-     * @param snapshots that the targets hold afterwards. The state at the end is copied if it is among them
-     */
-    record CopyPages(
-            long engine,
-            List<StageSession> sources,
-            List<StageSession> targets,
-            int from,
-            int to,
-            List<Integer> snapshots)
-            implements EngineEffect {
-        public boolean goesToSections() {
-            return targets.getFirst().pipeline() == engine;
-        }
-    }
+    /** No further reply to this question is wanted. */
+    record CancelKv(long engine, long question) implements EngineEffect {}
 
     record PurgePrefixes() implements EngineEffect {}
 

@@ -1,7 +1,6 @@
 package shoal.codec.serving;
 
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
@@ -103,25 +102,6 @@ public sealed interface EngineInput extends CoordinatorInput {
     /** The answer to {@link EngineEffect.Draft}. */
     record Drafted(long engine, Scheduler.Input.Proposed guesses) implements Addressed {}
 
-    /**
-     * The answer to {@link EngineEffect.RestorePrefix}.
-     *
-     * @param positions 0 if nothing was done; negative after a failure, when some stages may have the session
-     * @param foreign whether other kernels have computed it
-     */
-    record Restored(long engine, long session, int positions, boolean foreign) implements Addressed {}
-
-    /**
-     * The answer to {@link EngineEffect.CopyPages}.
-     *
-     * @param bytesPerSecond at which each section's pages have crossed a link
-     * @param failure empty if all targets have the pages
-     */
-    record PagesCopied(EngineEffect.CopyPages wish, Map<NodeId, Double> bytesPerSecond, String failure)
-            implements Addressed {
-        @Override
-        public long engine() {
-            return wish.engine();
-        }
-    }
+    /** To {@link EngineEffect.AskKv}. @param frame a {@link Frame.Refused} also if the node cannot be reached */
+    record KvReply(long engine, long question, Frame frame) implements Addressed {}
 }

@@ -144,8 +144,8 @@ final class ExternalKvCache {
                 .orElse(ASSUMED_NANOS_PER_POSITION);
     }
 
-    private EngineEffect.Prefix prefix(RequestState row, Arithmetic keptAs) {
-        return new EngineEffect.Prefix(
+    private KvMover.Prefix prefix(RequestState row, Arithmetic keptAs) {
+        return new KvMover.Prefix(
                 number,
                 stages.pipeline(),
                 keptAs.text(),
@@ -154,8 +154,8 @@ final class ExternalKvCache {
                 Users.scope(row.request.user()));
     }
 
-    private EngineEffect.Prefix prefix(Scheduler.Request sequence, Arithmetic keptAs) {
-        return new EngineEffect.Prefix(
+    private KvMover.Prefix prefix(Scheduler.Request sequence, Arithmetic keptAs) {
+        return new KvMover.Prefix(
                 number,
                 stages.pipeline(),
                 keptAs.text(),
@@ -165,7 +165,7 @@ final class ExternalKvCache {
     }
 
     /** A sequence as these stages would keep it on their disks; null if its pages must stay in memory. */
-    EngineEffect.@Nullable Prefix onDisk(RequestState row, Scheduler.Request sequence) {
+    KvMover.@Nullable Prefix onDisk(RequestState row, Scheduler.Request sequence) {
         return row.mayBeWritten() && host.keptAs() instanceof Arithmetic keptAs ? prefix(sequence, keptAs) : null;
     }
 
@@ -231,7 +231,7 @@ final class ExternalKvCache {
         if (!(row.keep instanceof RequestState.Keep last)) {
             row.keep = new RequestState.Keep(positions, clock.getAsLong(), 0);
             if (positions >= KvTransferPlanner.LEAST_CONTINUED) {
-                mover.introduce(prefix(row, keptAs), positions, stages.mirrors(mover::keepsAnyLayers));
+                mover.introduce(prefix(row, keptAs), positions, stages.mirrors());
             }
         } else if (positions - last.positions() >= KvTransferPlanner.LEAST_GAIN
                 && leavesEnough(row, positions)
@@ -257,10 +257,7 @@ final class ExternalKvCache {
 
     private void keep(RequestState row, Arithmetic keptAs, int positions, int layout) {
         row.keep = new RequestState.Keep(positions, clock.getAsLong(), layout);
-        mover.protect(
-                new EngineEffect.KeepPrefix(prefix(row, keptAs), stages.mirrors(mover::keepsAnyLayers)),
-                positions,
-                connector.hasStates());
+        mover.protect(new KvMover.KeepPrefix(prefix(row, keptAs), stages.mirrors()), positions, connector.hasStates());
     }
 
     /** The nodes delete the files of these scopes, so their running requests get none. */

@@ -28,7 +28,7 @@ final class KvEvacuation {
 
     /** One stage's part of one sequence. @param bytes that its disk lacks */
     private record Part(
-            EngineEffect.Prefix prefix,
+            KvMover.Prefix prefix,
             PrefixMessage.Subject subject,
             KvTransferPlanner.Stage stage,
             @Nullable NodeId spare,
@@ -52,7 +52,7 @@ final class KvEvacuation {
      * @param done runs when a lookup finds those files, or waits for them
      */
     void add(
-            EngineEffect.Prefix prefix,
+            KvMover.Prefix prefix,
             PrefixMessage.Subject subject,
             List<@Nullable NodeId> spares,
             boolean hasStates,
@@ -97,10 +97,7 @@ final class KvEvacuation {
     }
 
     private void fromBackup(Part part) {
-        if (cancelled.remove(part)
-                || !(part.spare instanceof NodeId spare)
-                || transfers.isLost(spare)
-                || !transfers.network.isRecent(spare)) {
+        if (cancelled.remove(part) || !(part.spare instanceof NodeId spare) || transfers.isLost(spare)) {
             part.done.run();
             return;
         }
@@ -116,9 +113,6 @@ final class KvEvacuation {
 
     private void await(Part part, NodeId node, Frame.Prefix question, Consumer<Frame> answered) {
         long mostNanos = KvTransferPlanner.patienceNanos(NANOS_PER_BYTE * part.bytes);
-        transfers
-                .questions
-                .ask(node, part.prefix.scope(), question, answered)
-                .within(transfers.network.isRecent(node) ? SILENCE : Duration.ofNanos(mostNanos), mostNanos);
+        transfers.questions.ask(node, part.prefix.scope(), question, answered).within(SILENCE, mostNanos);
     }
 }

@@ -21,7 +21,7 @@ import shoal.codec.wire.Frame;
 final class KvMirrorJob {
     private final KvTransferScheduler transfers;
     private final PendingKvRequests questions;
-    private final EngineEffect.Prefix prefix;
+    private final KvMover.Prefix prefix;
     private final KvCacheDirectory.Query query;
     private final KvTransferPlanner.Stage stage;
     private final NodeId mirror;
@@ -35,7 +35,7 @@ final class KvMirrorJob {
 
     KvMirrorJob(
             KvTransferScheduler transfers,
-            EngineEffect.Prefix prefix,
+            KvMover.Prefix prefix,
             KvCacheDirectory.Query query,
             KvTransferPlanner.Stage stage,
             NodeId mirror,
@@ -80,7 +80,7 @@ final class KvMirrorJob {
     }
 
     private void tellSpare(PrefixMessage.Subject subject, boolean writes, Runnable then) {
-        if (isCancelled || !transfers.network.isRecent(mirror)) {
+        if (isCancelled) {
             then.run();
             return;
         }

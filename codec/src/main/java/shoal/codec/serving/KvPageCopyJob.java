@@ -20,8 +20,8 @@ import shoal.codec.wire.Frame;
 final class KvPageCopyJob {
     private final KvTransferScheduler transfers;
     private final PrefixMessage.@Nullable Subject subject;
-    private final EngineEffect.CopyPages wish;
-    private final Consumer<EngineInput.PagesCopied> done;
+    private final KvMover.CopyPages wish;
+    private final Consumer<KvMover.PagesCopied> done;
     private final PageMessage.Span span;
     private final Map<NodeId, Double> rates = new LinkedHashMap<>();
     private int appended;
@@ -30,9 +30,9 @@ final class KvPageCopyJob {
     /** @param subject by which a target finds the pages on its own node; null lets all travel */
     KvPageCopyJob(
             KvTransferScheduler transfers,
-            EngineEffect.CopyPages wish,
+            KvMover.CopyPages wish,
             PrefixMessage.@Nullable Subject subject,
-            Consumer<EngineInput.PagesCopied> done) {
+            Consumer<KvMover.PagesCopied> done) {
         this.transfers = transfers;
         this.subject = subject;
         this.wish = wish;
@@ -42,9 +42,9 @@ final class KvPageCopyJob {
 
     /** @param tickets gives numbers that no peer can guess */
     void start(LongSupplier tickets) {
-        for (EngineEffect.StageSession target : wish.targets()) {
-            var sources = new LinkedHashMap<EngineEffect.StageSession, PageMessage.Source>();
-            for (EngineEffect.StageSession source : wish.sources()) {
+        for (KvMover.StageSession target : wish.targets()) {
+            var sources = new LinkedHashMap<KvMover.StageSession, PageMessage.Source>();
+            for (KvMover.StageSession source : wish.sources()) {
                 if (source.sharedWith(target) instanceof LayerRange layers) {
                     sources.put(source, new PageMessage.Source(source.node(), layers, tickets.getAsLong()));
                 }
@@ -63,12 +63,8 @@ final class KvPageCopyJob {
         }
     }
 
-    private Frame.Prefix question(PageMessage.Append append, NodeId target, Set<EngineEffect.StageSession> sources) {
-        if (subject == null
-                || !transfers.network.isRecent(target)
-                || !sources.stream()
-                        .allMatch(source ->
-                                transfers.network.isRecent(source.node().id()))) {
+    private Frame.Prefix question(PageMessage.Append append, NodeId target, Set<KvMover.StageSession> sources) {
+        if (subject == null) {
             return append.toFrame();
         }
         return new KvMessage.Seed(
@@ -85,7 +81,7 @@ final class KvPageCopyJob {
                 .toFrame();
     }
 
-    private void append(EngineEffect.StageSession target, Map<EngineEffect.StageSession, PageMessage.Source> offers) {
+    private void append(KvMover.StageSession target, Map<KvMover.StageSession, PageMessage.Source> offers) {
         List<PageMessage.Source> sources = List.copyOf(offers.values());
         var append = new PageMessage.Append(place(target), span, sources);
         ask(target, question(append, target.node().id(), offers.keySet()), measured -> {
@@ -105,11 +101,11 @@ final class KvPageCopyJob {
         });
     }
 
-    private static PrefixMessage.Place place(EngineEffect.StageSession stage) {
+    private static PrefixMessage.Place place(KvMover.StageSession stage) {
         return new PrefixMessage.Place(stage.pipeline(), stage.stage(), stage.session());
     }
 
-    private void ask(EngineEffect.StageSession stage, Frame.Prefix question, Consumer<List<Long>> then) {
+    private void ask(KvMover.StageSession stage, Frame.Prefix question, Consumer<List<Long>> then) {
         transfers.questions.ask(stage.node().id(), "", question, frame -> {
             if (PendingKvRequests.read(frame, PageMessage::of) instanceof PageMessage.Done answer) {
                 then.accept(answer.bytesPerSecond());
@@ -122,7 +118,7 @@ final class KvPageCopyJob {
     private void end(String failure) {
         if (!isOver) {
             isOver = true;
-            done.accept(new EngineInput.PagesCopied(wish, rates, failure));
+            done.accept(new KvMover.PagesCopied(wish, rates, failure));
         }
     }
 }

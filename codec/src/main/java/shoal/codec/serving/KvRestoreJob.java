@@ -31,7 +31,7 @@ final class KvRestoreJob {
     private final KvTransferScheduler transfers;
     private final PendingKvRequests questions;
     private final KvMover.Listener listener;
-    private final EngineEffect.Prefix prefix;
+    private final KvMover.Prefix prefix;
     private final KvConnector.Wait awaited;
     private final KvTransferPlanner.Need need;
     private final Set<NodeId> unanswered = new LinkedHashSet<>();
@@ -158,8 +158,6 @@ final class KvRestoreJob {
         });
         for (KvTransferPlanner.Loan loan : wanted) {
             PrefixMessage question = loan.from() > 0
-                            && transfers.network.isRecent(loan.lender())
-                            && transfers.network.isRecent(stage.node())
                     ? new PrefixMessage.LendRest(plan.subject(), loan.layers(), loan.from())
                     : new PrefixMessage.Lend(plan.subject(), loan.layers());
             questions

@@ -36,7 +36,6 @@ public final class KvTransferScheduler implements KvMover {
 
     private record Hashed(List<Integer> tokens, PageHashes pages) {}
 
-    final KvTransport network;
     final KvCacheDirectory directory = new KvCacheDirectory();
     final KvTransferPlanner planner;
     final PendingKvRequests questions;
@@ -57,31 +56,26 @@ public final class KvTransferScheduler implements KvMover {
     private @Nullable Hashed hashed;
 
     public KvTransferScheduler(
-            KvTransport network,
-            EngineSettings settings,
-            Surroundings world,
-            Consumer<EngineEffect> out,
-            LongSupplier clock) {
-        this.network = network;
+            long engine, EngineSettings settings, Surroundings world, Consumer<EngineEffect> out, LongSupplier clock) {
         this.world = world;
         this.out = out;
         this.clock = clock;
         model = settings.root();
         planner = new KvTransferPlanner(directory, clock, settings.prefixMinTokens());
-        questions = new PendingKvRequests(network, directory, clock);
+        questions = new PendingKvRequests(engine, out, directory, clock);
     }
 
     /** A person gets what their own requests have left, or a prefix that was made for all. */
     @Override
     public void restore(Restore wish) {
-        EngineEffect.Prefix prefix = wish.prefix();
+        Prefix prefix = wish.prefix();
         KvConnector.Wait wait = wish.awaited();
         PrefixMessage.Subject own = subject(prefix, wait.most(), prefix.scope());
         // An inexact conversation goes on with any kernels, and inexact kernels go on with what CPUs have prefilled.
         Arithmetic arithmetic = Arithmetic.parse(prefix.order());
         List<Arithmetic> usable = wish.mayBeForeign()
                 ? List.of(
-                        arithmetic.dependsOnBatch() ? arithmetic.onCpus(network.cpuOrder()) : arithmetic,
+                        arithmetic.dependsOnBatch() ? arithmetic.onCpus(world.cpuOrder()) : arithmetic,
                         arithmetic.onAnyKernels())
                 : List.of(arithmetic);
         var queries = new ArrayList<KvCacheDirectory.Query>();
@@ -101,24 +95,24 @@ public final class KvTransferScheduler implements KvMover {
 
     /** The nodes that a lookup may ask for loans. */
     List<NodeId> lenders(Pipeline pipeline) {
-        return network.lenders().stream()
+        return world.lenders().stream()
                 .filter(node -> pipeline.runsOn(node) || !isLost(node))
                 .sorted(Comparator.comparing(node -> !pipeline.runsOn(node)))
                 .limit(MOST_ASKED)
                 .toList();
     }
 
-    private PrefixMessage.Subject subject(EngineEffect.Prefix prefix, int positions, String scope) {
+    private PrefixMessage.Subject subject(Prefix prefix, int positions, String scope) {
         int[] tokens = prefix.prompt().stream().mapToInt(Integer::intValue).toArray();
         return new PrefixMessage.Subject(
                 model, orderOf(prefix), PageHashes.of(tokens, Math.min(positions, tokens.length - 1), scope));
     }
 
-    private static String orderOf(EngineEffect.Prefix prefix) {
+    private static String orderOf(Prefix prefix) {
         return Arithmetic.parse(prefix.order()).textInLookups();
     }
 
-    static List<KvTransferPlanner.Stage> stages(EngineEffect.Prefix prefix) {
+    static List<KvTransferPlanner.Stage> stages(Prefix prefix) {
         Pipeline pipeline = prefix.pipeline();
         return IntStream.range(0, pipeline.hops().size())
                 .mapToObj(index -> new KvTransferPlanner.Stage(
@@ -128,7 +122,7 @@ public final class KvTransferScheduler implements KvMover {
                 .toList();
     }
 
-    static List<NodeId> nodes(EngineEffect.Prefix prefix) {
+    static List<NodeId> nodes(Prefix prefix) {
         return stages(prefix).stream()
                 .map(KvTransferPlanner.Stage::node)
                 .distinct()
@@ -136,7 +130,7 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     @Override
-    public void introduce(EngineEffect.Prefix prefix, int positions, List<@Nullable NodeId> to) {
+    public void introduce(Prefix prefix, int positions, List<@Nullable NodeId> to) {
         if (to.stream().anyMatch(Objects::nonNull)) {
             var query = new KvCacheDirectory.Query(subject(prefix, positions, prefix.scope()), false);
             for (KvTransferPlanner.Stage stage : stages(prefix)) {
@@ -148,18 +142,15 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     @Override
-    public void protect(EngineEffect.KeepPrefix wish, int positions, boolean hasStates) {
-        EngineEffect.Prefix prefix = wish.prefix();
+    public void protect(KeepPrefix wish, int positions, boolean hasStates) {
+        Prefix prefix = wish.prefix();
         var query = new KvCacheDirectory.Query(subject(prefix, positions, prefix.scope()), false);
         stages(prefix).forEach(stage -> protect(wish, query, stage, hasStates));
     }
 
     private void protect(
-            EngineEffect.KeepPrefix wish,
-            KvCacheDirectory.Query query,
-            KvTransferPlanner.Stage stage,
-            boolean hasStates) {
-        EngineEffect.Prefix prefix = wish.prefix();
+            KeepPrefix wish, KvCacheDirectory.Query query, KvTransferPlanner.Stage stage, boolean hasStates) {
+        Prefix prefix = wish.prefix();
         Runnable written = wish.mirrors().get(stage.index()) instanceof NodeId mirror
                         && world.trusts(stage.node())
                         && mirrors.size() < MOST_MIRRORS
@@ -210,7 +201,7 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     /** How much of a sequence the disks of its pipeline's own nodes have confirmed. */
-    public int stored(EngineEffect.Prefix prefix) {
+    public int stored(Prefix prefix) {
         if (hashed == null || hashed.tokens != prefix.prompt()) {
             hashed = new Hashed(
                     prefix.prompt(),
@@ -224,7 +215,7 @@ public final class KvTransferScheduler implements KvMover {
     }
 
     /** As {@link KvEvacuation#add}. */
-    public void rescue(EngineEffect.Prefix prefix, List<@Nullable NodeId> spares, boolean hasStates, Runnable done) {
+    public void rescue(Prefix prefix, List<@Nullable NodeId> spares, boolean hasStates, Runnable done) {
         evacuation.add(
                 prefix,
                 subject(prefix, Integer.MAX_VALUE, prefix.scope()),
@@ -241,8 +232,7 @@ public final class KvTransferScheduler implements KvMover {
 
     /** A prompt is paused for these pages, so they pass the queue. */
     @Override
-    public void copy(
-            EngineEffect.CopyPages wish, EngineEffect.@Nullable Prefix prefix, Consumer<EngineInput.PagesCopied> done) {
+    public void copy(CopyPages wish, @Nullable Prefix prefix, Consumer<PagesCopied> done) {
         new KvPageCopyJob(this, wish, prefix == null ? null : subject(prefix, wish.to(), prefix.scope()), done)
                 .start(world::nextId);
     }
@@ -269,6 +259,9 @@ public final class KvTransferScheduler implements KvMover {
             questions.returnAllLoans();
             return;
         }
+        if (input instanceof EngineInput.KvReply reply) {
+            questions.hear(reply.question(), reply.frame());
+        }
         questions.advance();
         restores.forEach(KvRestoreJob::review);
         queue.advance();
@@ -282,10 +275,5 @@ public final class KvTransferScheduler implements KvMover {
             deadline = Math.min(deadline, job.deadlineNanos());
         }
         return deadline;
-    }
-
-    @Override
-    public boolean keepsAnyLayers(NodeId node) {
-        return network.keepsAnyLayers(node);
     }
 }

@@ -106,8 +106,7 @@ final class ModelReplica {
         stages = new ActivePipeline(number, context.settings(), world, context.term(), context.out());
         scheduler = new Scheduler(number, context.settings().scheduling(), Drafting.NONE)
                 .draftingFrom(world::lookUp, world::hasDraftModel)
-                .knowingUsers(Users::who, Users::scope)
-                .reportingCacheHits();
+                .knowingUsers(Users::who, Users::scope);
         scheduler.withPaging(() -> pagesExperts);
         scheduler.growingChunks(() -> pagesExperts);
         scheduler.workload().crowdedIf(set::isCrowded);
@@ -351,8 +350,7 @@ final class ModelReplica {
             case EngineInput.Unreachable(long _, Epoch epoch, String why) -> trouble(epoch, why);
             case EngineInput.Unsent(long _, Frame frame, String message) -> unsent(frame, message);
             case EngineInput.Drafted(long _, Scheduler.Input.Proposed guesses) -> feed(guesses);
-            case EngineInput.Restored _ -> {} // The mover takes it.
-            case EngineInput.PagesCopied _ -> {} // Only sections copy pages.
+            case EngineInput.KvReply _ -> {} // The mover takes it.
         }
     }
 
@@ -380,13 +378,6 @@ final class ModelReplica {
                             new EngineEffect.Note(
                                     true,
                                     "stages took over that add or round numbers in another way; tokens may differ from here on"));
-        }
-        if (stages.arithmetic().corrected() == Arithmetic.Corrected.PARTLY && hasChanged) {
-            context.out()
-                    .accept(new EngineEffect.Note(
-                            true,
-                            "some stages run Shoal 0.5 or older, which computes this model otherwise than its publisher;"
-                                    + " answers are inexact until these machines are upgraded"));
         }
         // New stages end the prefix cache, so only running sequences carry values over.
         Provenance fresh = stages.provenance();

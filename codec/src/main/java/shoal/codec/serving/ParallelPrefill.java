@@ -87,7 +87,7 @@ final class ParallelPrefill {
     private Phase phase = Phase.ALONE;
     private Epoch epoch = Epoch.FIRST;
     private @Nullable PrefillPipeline sections;
-    private EngineEffect.@Nullable CopyPages copy;
+    private KvMover.@Nullable CopyPages copy;
     private Scheduler.@Nullable Chunk measured;
     private LayerHolders holders = LayerHolders.NONE;
     /** A token's time in one layer at the prompt's present depth, as a multiple of a node's {@link NodeSpeeds.Speed#tokenNanos}. */
@@ -232,7 +232,6 @@ final class ParallelPrefill {
             case EngineInput.Joined joined when open.stages.isAt(joined.epoch()) -> joined(open, joined.stages());
             case EngineInput.Unreachable gone when open.stages.isAt(gone.epoch()) -> fail(gone.why());
             case EngineInput.Unsent unsent -> fail(unsent.message());
-            case EngineInput.PagesCopied done when done.wish() == copy -> copied(open, done);
             case EngineInput.Heard(NodeId sender, Frame.StageFailed failure)
             when open.stages.isAt(failure.epoch()) && open.stages.runOn(sender) -> fail(failure.message());
             case EngineInput.Heard(NodeId sender, Frame.TokensSampled result)
@@ -287,8 +286,8 @@ final class ParallelPrefill {
         }
     }
 
-    private void copied(PrefillPipeline open, EngineInput.PagesCopied done) {
-        EngineEffect.CopyPages wish = done.wish();
+    private void copied(PrefillPipeline open, KvMover.PagesCopied done) {
+        KvMover.CopyPages wish = done.wish();
         boolean seeds = wish.goesToSections();
         copy = null;
         advancedNanos = nowNanos;
@@ -580,8 +579,8 @@ final class ParallelPrefill {
         }
     }
 
-    private EngineEffect.Prefix prefix(Scheduler.Prompt prompt) {
-        return new EngineEffect.Prefix(
+    private KvMover.Prefix prefix(Scheduler.Prompt prompt) {
+        return new KvMover.Prefix(
                 engine,
                 answering.pipeline(),
                 answering.arithmetic().text(),
@@ -592,7 +591,7 @@ final class ParallelPrefill {
 
     /** Copies one step of the stages' pages to those of these sections that hold the least. */
     private void sendPages(
-            PrefillPipeline open, IntStream some, int most, boolean withState, EngineEffect.@Nullable Prefix prefix) {
+            PrefillPipeline open, IntStream some, int most, boolean withState, KvMover.@Nullable Prefix prefix) {
         List<Integer> lacking =
                 some.filter(stage -> open.held(stage) < most).boxed().toList();
         if (!lacking.isEmpty()) {
@@ -611,23 +610,28 @@ final class ParallelPrefill {
         }
     }
 
-    private List<EngineEffect.StageSession> stagesOfPrompt() {
+    private List<KvMover.StageSession> stagesOfPrompt() {
         List<Pipeline.Hop> hops = answering.pipeline().hops();
         return IntStream.range(0, hops.size())
-                .mapToObj(stage -> new EngineEffect.StageSession(
+                .mapToObj(stage -> new KvMover.StageSession(
                         hops.get(stage).node(), hops.get(stage).shard().layers(), engine, stage, session))
                 .toList();
     }
 
     private void copy(
-            List<EngineEffect.StageSession> sources,
-            List<EngineEffect.StageSession> targets,
+            List<KvMover.StageSession> sources,
+            List<KvMover.StageSession> targets,
             int from,
             int to,
             List<Integer> snapshots,
-            EngineEffect.@Nullable Prefix prefix) {
-        copy = new EngineEffect.CopyPages(number, sources, targets, from, to, snapshots);
-        mover.copy(copy, prefix, done -> hear(done, clock.getAsLong()));
+            KvMover.@Nullable Prefix prefix) {
+        copy = new KvMover.CopyPages(number, sources, targets, from, to, snapshots);
+        mover.copy(copy, prefix, done -> {
+            nowNanos = clock.getAsLong();
+            if (sections instanceof PrefillPipeline open && done.wish() == copy) {
+                copied(open, done);
+            }
+        });
     }
 
     /** A node's first chunk also pays for cold code and memory. */

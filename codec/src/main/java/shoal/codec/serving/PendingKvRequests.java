@@ -29,9 +29,6 @@ final class PendingKvRequests {
     /** A stage copies pages only between its micro-batches, which may be long. */
     private static final Duration WITHOUT_PROGRESS = Duration.ofMinutes(2);
 
-    /** An older node reports no progress, and ends its loans after this time. */
-    private static final Duration AT_OLDER_NODE = Duration.ofMinutes(15);
-
     private static final long RENEWAL_NANOS = Duration.ofMinutes(1).toNanos();
 
     /** A node that has said that it works says so again each second. */
@@ -46,7 +43,7 @@ final class PendingKvRequests {
         private final Consumer<Frame> answered;
         private IntConsumer progressed = _ -> {};
         private List<PrefixMessage.Loan> loans = List.of();
-        private Duration patience;
+        private Duration patience = WITHOUT_PROGRESS;
         private final int bytes;
         private final long askedNanos = clock.getAsLong();
         private long heardNanos = askedNanos;
@@ -61,7 +58,6 @@ final class PendingKvRequests {
             this.bytes = bytes;
             this.node = node;
             this.answered = answered;
-            patience = network.isRecent(node) ? WITHOUT_PROGRESS : AT_OLDER_NODE;
         }
 
         /**
@@ -113,23 +109,25 @@ final class PendingKvRequests {
         }
     }
 
-    private final KvTransport network;
+    private final long engine;
+    private final Consumer<EngineEffect> out;
     private final KvCacheDirectory directory;
     private final LongSupplier clock;
     private final Map<Long, Question> open = new LinkedHashMap<>();
     private final Set<Question> lookups = new LinkedHashSet<>();
+    private long asked;
 
-    PendingKvRequests(KvTransport network, KvCacheDirectory directory, LongSupplier clock) {
-        this.network = network;
+    PendingKvRequests(long engine, Consumer<EngineEffect> out, KvCacheDirectory directory, LongSupplier clock) {
+        this.engine = engine;
+        this.out = out;
         this.directory = directory;
         this.clock = clock;
     }
 
     Question ask(NodeId node, String scope, Frame.Prefix frame, Consumer<Frame> answered) {
         var question = new Question(node, frame.message().remaining(), answered);
-        open.put(
-                network.ask(node, network.isRecent(node) ? new KvMessage.Scoped(scope, frame).toFrame() : frame),
-                question);
+        open.put(++asked, question);
+        out.accept(new EngineEffect.AskKv(engine, asked, node, new KvMessage.Scoped(scope, frame).toFrame()));
         return question;
     }
 
@@ -162,14 +160,15 @@ final class PendingKvRequests {
         return frame instanceof Frame.Refused refusal ? refusal.message() : "a node has not given what was asked";
     }
 
-    void advance() {
-        while (network.replies().poll() instanceof KvTransport.Reply(long number, Frame frame)) {
-            if (!(KvMessage.isIn(frame) && read(frame, KvMessage::of) instanceof KvMessage.Working word)) {
-                end(number, frame);
-            } else if (open.get(number) instanceof Question question) {
-                progressed(question, word.secondsLeft());
-            }
+    void hear(long number, Frame frame) {
+        if (!(KvMessage.isIn(frame) && read(frame, KvMessage::of) instanceof KvMessage.Working word)) {
+            end(number, frame);
+        } else if (open.get(number) instanceof Question question) {
+            progressed(question, word.secondsLeft());
         }
+    }
+
+    void advance() {
         if (deadlineNanos() <= clock.getAsLong()) {
             giveUp(question -> question.deadlineNanos() <= clock.getAsLong(), "a node makes no progress");
         }
@@ -201,7 +200,7 @@ final class PendingKvRequests {
     private void giveUp(Predicate<Question> which, String why) {
         for (long number : List.copyOf(open.keySet())) {
             if (open.get(number) instanceof Question question && which.test(question)) {
-                network.cancel(number);
+                out.accept(new EngineEffect.CancelKv(engine, number));
                 question.recallLoans();
                 end(number, new Frame.Refused(ErrorCode.LOST, why));
             }
@@ -228,7 +227,7 @@ final class PendingKvRequests {
     }
 
     long deadlineNanos() {
-        long deadline = network.replies().isEmpty() ? Long.MAX_VALUE : clock.getAsLong();
+        long deadline = Long.MAX_VALUE;
         for (Question question : open.values()) {
             deadline = Math.min(deadline, question.deadlineNanos());
         }

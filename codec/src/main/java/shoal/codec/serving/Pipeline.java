@@ -18,14 +18,14 @@ import shoal.codec.wire.Frame;
 /** The stages of a model, in order: which shard each runs, and on which node. Each pipeline has an epoch of its own. */
 public record Pipeline(Epoch epoch, List<Hop> hops) {
     /** One stage. */
-    public record Hop(ModelManifest.Shard shard, Contact node, String kernels, Set<ActivationType> activations) {}
+    public record Hop(ModelManifest.Shard shard, Contact node, String kernels) {}
 
     public Pipeline {
         hops = List.copyOf(hops);
     }
 
     /**
-     * The encoding in which a stage sends: the wanted one if its node and the next both know it, and otherwise F32, which is always safe.
+     * The encoding in which a stage sends.
      *
      * @param wanted by the first layer of the receiving stage
      */
@@ -33,12 +33,7 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
         if (stage + 1 == hops.size()) {
             return ActivationType.F32;
         }
-        Hop next = hops.get(stage + 1);
-        ActivationType type = wanted.apply(next.shard().layers().first());
-        return hops.get(stage).activations().contains(type)
-                        && next.activations().contains(type)
-                ? type
-                : ActivationType.F32;
+        return wanted.apply(hops.get(stage + 1).shard().layers().first());
     }
 
     /** The layers after which activations are rounded. Pipelines that differ in these can give different tokens. */

@@ -4,7 +4,6 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
@@ -13,7 +12,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.prefix.PageHashes;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
@@ -59,8 +57,7 @@ final class PrefillPipeline {
                 new ModelManifest.Shard(
                         file.index(), file.name(), section.layers(), file.piecesRoot(), file.infoHash(), file.size()),
                 section.node(),
-                "",
-                Set.of(ActivationType.F32));
+                "");
     }
 
     /** Turns to a prompt. The sections keep what it has in common with the last one. */
@@ -108,9 +105,8 @@ final class PrefillPipeline {
         return remote().map(this::held).min().orElse(Integer.MAX_VALUE);
     }
 
-    EngineEffect.StageSession place(int stage) {
-        return new EngineEffect.StageSession(
-                cut.get(stage).node(), cut.get(stage).layers(), number, stage, session);
+    KvMover.StageSession place(int stage) {
+        return new KvMover.StageSession(cut.get(stage).node(), cut.get(stage).layers(), number, stage, session);
     }
 
     /** The memory on another pipeline's nodes, in its positions, once each section holds at least so many. */

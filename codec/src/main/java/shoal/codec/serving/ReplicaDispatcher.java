@@ -157,7 +157,7 @@ final class ReplicaDispatcher {
         int least = inMemory.coming() + KvTransferPlanner.LEAST_GAIN;
         int stored = transfers != null
                         && row.length() > least
-                        && replica.cache.onDisk(row, sequence) instanceof EngineEffect.Prefix prefix
+                        && replica.cache.onDisk(row, sequence) instanceof KvMover.Prefix prefix
                 ? transfers.stored(prefix)
                 : 0;
         return stored < least ? inMemory : new SchedulerLoad.Reuse(stored, stored);
@@ -218,7 +218,7 @@ final class ReplicaDispatcher {
                 && source.scheduler.workload().job(row.session) instanceof SchedulerLoad.Job job
                 && mayTravel(job)
                 && source.cache.onDisk(row, row.sequence(row.session, context.settings()))
-                        instanceof EngineEffect.Prefix prefix) {
+                        instanceof KvMover.Prefix prefix) {
             transfers.rescue(
                     prefix,
                     source.stages.mirrors(_ -> false),
@@ -346,7 +346,7 @@ final class ReplicaDispatcher {
                         .noneMatch(each -> (each.getKey() == row || each.getValue().target == move.target)
                                 && isAwaited(each.getKey(), each.getValue()))
                 && move.source.cache.onDisk(row, row.sequence(row.session, context.settings()))
-                        instanceof EngineEffect.Prefix prefix) {
+                        instanceof KvMover.Prefix prefix) {
             sentAhead.put(row, new SentAhead(move.target, context.nowNanos() + (AHEAD_NANOS << row.moves++)));
             var mirrors = new ArrayList<@Nullable NodeId>();
             for (Pipeline.Hop hop : prefix.pipeline().hops()) {
@@ -360,7 +360,7 @@ final class ReplicaDispatcher {
             }
             context.mover()
                     .protect(
-                            new EngineEffect.KeepPrefix(prefix, mirrors),
+                            new KvMover.KeepPrefix(prefix, mirrors),
                             move.job.computed(),
                             move.source.scheduler.connector().hasStates());
         }

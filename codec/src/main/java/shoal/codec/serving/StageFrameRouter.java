@@ -30,21 +30,15 @@ final class StageFrameRouter {
     /**
      * @param number of the pipeline, as frames name it
      * @param trusted whether a node may see token ids
-     * @param knowsBarriers whether the last stage's version does; an older one refuses work that comes early, which is then repeated
      * @param wire sends a frame to a stage
      */
-    StageFrameRouter(
-            long number,
-            Pipeline pipeline,
-            Predicate<NodeId> trusted,
-            boolean knowsBarriers,
-            BiConsumer<Integer, Frame> wire) {
+    StageFrameRouter(long number, Pipeline pipeline, Predicate<NodeId> trusted, BiConsumer<Integer, Frame> wire) {
         this.number = number;
         this.pipeline = pipeline;
         this.trusted = trusted;
         this.wire = wire;
         hasStrangers = !pipeline.nodes().stream().allMatch(trusted);
-        needsBarriers = knowsBarriers && !node(0).equals(node(last()));
+        needsBarriers = !node(0).equals(node(last()));
     }
 
     boolean hasStrangers() {

@@ -2,6 +2,8 @@ package shoal.codec.serving;
 
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
@@ -56,14 +58,6 @@ public interface Surroundings {
         return true;
     }
 
-    /**
-     * Whether a node of Shoal 0.6 or earlier has a KV cache that its order does not name. A coordinator of that version takes it for F16, and
-     * may hand an answer over, or take one.
-     */
-    default boolean hasMetUnnamedCache() {
-        return false;
-    }
-
     /** The longest context that any placement on the present nodes holds; 0 if that is not known. */
     default int longestContext() {
         return 0;
@@ -84,12 +78,28 @@ public interface Surroundings {
         return "node " + node.toShortHex();
     }
 
-    /** Opens one engine's way to the nodes' KV stores. Without one, the driver gets effects about prefixes and pages. */
-    default @Nullable KvTransport openKvNetwork() {
-        return null;
+    /** The connected nodes whose files of KV pages any stage may believe. */
+    List<NodeId> lenders();
+
+    /** A machine that was invited only to compute keeps no other layers than its own. */
+    default boolean keepsAnyLayers(NodeId node) {
+        return true;
     }
 
-    /** Whether the {@link #holders} may also answer requests, as replicas. It needs a {@link #openKvNetwork}. */
+    /** The reduction order of the CPU kernels. */
+    String cpuOrder();
+
+    /** Whether the stages are to keep an int8 KV cache, where their setting leaves that open. */
+    default boolean wantsInt8Cache() {
+        return false;
+    }
+
+    /** What moves one engine's KV pages. A test of the engine's own decisions scripts it. */
+    default KvMover kvMover(long engine, EngineSettings settings, Consumer<EngineEffect> out, LongSupplier clock) {
+        return new KvTransferScheduler(engine, settings, this, out, clock);
+    }
+
+    /** Whether the {@link #holders} may also answer requests, as replicas.  */
     default boolean allowsReplicas() {
         return false;
     }

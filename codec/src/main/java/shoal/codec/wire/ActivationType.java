@@ -1,23 +1,19 @@
 package shoal.codec.wire;
 
-import java.util.Set;
 import shoal.codec.base.MalformedException;
 
 /** How activations are written on the wire, little-endian. */
 public enum ActivationType {
     /** 4 bytes a value: exact. */
     F32(0),
-    /** IEEE half precision: 2 bytes a value. It overflows beyond 65,504; only older coordinators ask for it. */
+    /** IEEE half precision: 2 bytes a value. It overflows beyond 65,504, so stages send {@link #F16_SCALED}. */
     F16(1),
-    /** Blocks of 32 values of a row: an F16 scale, then 32 levels of a byte each (GGML's Q8_0). Only older coordinators ask for it. */
+    /** Blocks of 32 values of a row: an F16 scale, then 32 levels of a byte each (GGML's Q8_0). Stages send {@link #Q8_0_OUTLIERS}. */
     Q8_0(2),
     /** Each row has an F32 scale, then its values divided by that scale as {@link #F16}. */
     F16_SCALED(3),
     /** Each row has an F32 scale, its values divided by that scale as {@link #Q8_0}, and then its largest values exactly. */
     Q8_0_OUTLIERS(4);
-
-    /** The types that every node of {@code shoal/1} knows. A node lists further ones in its capabilities. */
-    public static final Set<ActivationType> BASELINE = Set.of(F32, F16, Q8_0);
 
     /** An outlier is a u32 column and an F32 value. */
     static final int OUTLIER_BYTES = Integer.BYTES + Float.BYTES;
@@ -43,7 +39,7 @@ public enum ActivationType {
         return Math.max(MIN_OUTLIERS, width / VALUES_PER_OUTLIER);
     }
 
-    /** @param values of one row; for the {@link #BASELINE} types also of several */
+    /** @param values of one row; for the types without a row's scale also of several */
     public int sizeBytes(int values) {
         return switch (this) {
             case F32 -> Math.multiplyExact(4, values);

@@ -26,7 +26,7 @@ final class BatchFrameCodec implements PayloadCodec {
     private BatchFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case TOKEN_BATCH -> new Frame.TokenBatch(readHead(c), readTokens(c, "tokens", BatchHead.MAX_TOKENS));
             case ACTIVATION -> readActivation(c);
@@ -37,7 +37,7 @@ final class BatchFrameCodec implements PayloadCodec {
                         c.readInt("micro-batch"),
                         readTimes(c, c.readCount("busy times", Frame.GenerationStarted.MAX_STAGES, 2)),
                         readList(c, "tokens", Frame.TokensSampled.MAX_TOKENS, 25, () -> readSampled(c)),
-                        readGuesses(c, protocol));
+                        readGuesses(c));
             case OPEN_SEQUENCE ->
                 new Frame.OpenSequence(
                         c.readLong("pipeline"),
@@ -232,10 +232,9 @@ final class BatchFrameCodec implements PayloadCodec {
         return values;
     }
 
-    private static List<Frame.Guess> readGuesses(ByteCursor c, Protocol protocol) {
-        int least = protocol.allowsLaterFields() ? 0 : 1; // An empty list stands before later fields.
+    private static List<Frame.Guess> readGuesses(ByteCursor c) {
         var guesses = new ArrayList<Frame.Guess>();
-        for (long left = c.remaining() == 0 ? 0 : c.readVarint("guesses", least, Slice.MAX_SLICES); left > 0; left--) {
+        for (long left = c.readVarint("guesses", 0, Slice.MAX_SLICES); left > 0; left--) {
             guesses.add(new Frame.Guess(c.readLong("session"), readInts(c, "guessed tokens", Slice.MAX_DRAFTED)));
         }
         return guesses;
@@ -303,11 +302,8 @@ final class BatchFrameCodec implements PayloadCodec {
         }
     }
 
-    /** Without guesses the frame ends before them, as older coordinators expect. */
     private static void putGuesses(ByteWriter w, List<Frame.Guess> guesses) {
-        if (!guesses.isEmpty()) {
-            w.putVarint(guesses.size());
-        }
+        w.putVarint(guesses.size());
         for (Frame.Guess guess : guesses) {
             w.putLong(guess.session()).putVarint(guess.tokens().size());
             guess.tokens().forEach(w::putInt);

@@ -18,7 +18,7 @@ final class ConnectionFrameCodec implements PayloadCodec {
     private ConnectionFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case HELLO ->
                 new Frame.Hello(
@@ -27,7 +27,7 @@ final class ConnectionFrameCodec implements PayloadCodec {
                         c.readText("cluster", Frame.MAX_TEXT_BYTES),
                         readEndpoints(c, Contact.MAX_ENDPOINTS),
                         c.readHash("secret proof"),
-                        Introduction.read(c, protocol));
+                        Introduction.read(c));
             case WELCOME ->
                 new Frame.Welcome(
                         c.readText("software", Frame.MAX_TEXT_BYTES),
@@ -37,7 +37,7 @@ final class ConnectionFrameCodec implements PayloadCodec {
                         readEndpoint(c),
                         readEndpoints(c, Frame.Welcome.MAX_BUS_MEMBERS),
                         c.readHash("secret proof"),
-                        Introduction.read(c, protocol));
+                        Introduction.read(c));
             case REFUSED ->
                 new Frame.Refused(
                         ErrorCode.ofNumber(c.readVarint("error code", 0, Varint.MAX)),

@@ -15,7 +15,7 @@ final class DhtFrameCodec implements PayloadCodec {
     private DhtFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case PING -> new Frame.Ping();
             case PONG -> new Frame.Pong();

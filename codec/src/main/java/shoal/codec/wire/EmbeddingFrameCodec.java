@@ -17,7 +17,7 @@ final class EmbeddingFrameCodec implements PayloadCodec {
     private EmbeddingFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case EMBED ->
                 new Frame.Embed(

@@ -18,7 +18,7 @@ final class ExpertFrameCodec implements PayloadCodec {
     private ExpertFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case FOLLOW_EXPERTS ->
                 new Frame.FollowExperts(

@@ -197,7 +197,7 @@ public sealed interface Frame {
      * @param pieceLayer the hashes of all pieces, 32 bytes each; empty for a file of one piece
      */
     record Metadata(ByteBuffer info, ByteBuffer pieceLayer) implements Frame {
-        /** A hybrid torrent has 20 bytes for each piece. Early nodes take 64 KiB, and get more only if they ask by a hybrid's hash. */
+        /** A hybrid torrent has 20 bytes for each piece.  */
         public static final int MAX_INFO_BYTES = 2 * 1024 * 1024;
 
         public static final int MAX_PIECE_LAYER_BYTES = 2 * 1024 * 1024;
@@ -534,10 +534,10 @@ public sealed interface Frame {
         }
     }
 
-    /** A stage has unfinished work of this pipeline, and its node is making progress. It needs {@link Feature#PROGRESS}. */
+    /** A stage has unfinished work of this pipeline, and its node is making progress. */
     record Computing(long pipeline, Epoch epoch) implements Frame, FromStage {}
 
-    /** The next bytes of frames that a stage sends to its spare in small parts. It needs {@link Feature#URGENCY}. */
+    /** The next bytes of frames that a stage sends to its spare in small parts. */
     record CopySlice(ByteBuffer bytes) implements Frame {
         public static final int MAX_BYTES = 1 << 20;
     }
@@ -546,7 +546,7 @@ public sealed interface Frame {
     record SliceTaken() implements Frame {}
 
     /**
-     * Asks a node with {@link Feature#TRACES} to export spans for the work that its stages have done on a sequence since the last such
+     * Asks a node to export spans for the work that its stages have done on a sequence since the last such
      * frame. It follows the work, so that the token path carries no trace context.
      *
      * @param withDecode false at the first token, when only the prefill is complete
@@ -598,7 +598,7 @@ public sealed interface Frame {
     }
 
     /**
-     * From a stage that pages experts to a coordinator with {@link Feature#PAGING}.
+     * From a stage that pages experts to a coordinator.
      *
      * @param resumed sessions that were told {@link ErrorCode#WAITING}, and whose experts have come
      * @param usage of the session {@code finished}, the most used first
@@ -674,7 +674,7 @@ public sealed interface Frame {
     }
 
     /**
-     * Asks a node which coordinator of a model it backs. Only a node with {@link Feature#TAKEOVER} gets it.
+     * Asks a node which coordinator of a model it backs.
      *
      * @param claim null unless the sender leads; a leader that sends none has stepped down
      */
@@ -763,9 +763,9 @@ public sealed interface Frame {
     }
 
     /**
-     * Asks a coordinator with {@link Feature#TAKEOVER} what it does at present.
+     * Asks a coordinator what it does at present.
      *
-     * @param model the root of the model that is meant, for a {@link Feature#MACHINE}; null or zeros for its first
+     * @param model the root of the model that is meant, where a machine coordinates several; null or zeros for its first
      */
     record AskDuty(@Nullable Hash256 model) implements Frame {
         public AskDuty {
@@ -880,7 +880,7 @@ public sealed interface Frame {
         }
     }
 
-    /** A client that hears nothing asks why. It is a question of its own, since earlier clients fail on a frame that they don't know. */
+    /** A client that hears nothing asks why.  */
     record AskWaiting() implements Frame {}
 
     /** @param reason why no request can go on until a node joins; empty if that is not so */
@@ -931,6 +931,8 @@ public sealed interface Frame {
      * @param maxTokens how many may be generated
      * @param stop texts before which it ends
      * @param chances whether log probabilities are told
+     * @param continuation what part of a reply the prompt ends in, as the reply's decoder names it
+     * @param tools the signatures that the decoder needs, as JSON
      */
     record JournalBegun(
             String id,
@@ -940,11 +942,15 @@ public sealed interface Frame {
             int maxTokens,
             Sampling sampling,
             List<String> stop,
-            boolean chances)
+            boolean chances,
+            String continuation,
+            String tools)
             implements Frame {
         public JournalBegun {
             requireText("id", id, MAX_TEXT_BYTES);
             requireText("form", form, MAX_TEXT_BYTES);
+            requireText("continuation", continuation, MAX_TEXT_BYTES);
+            requireText("tools", tools, Sampling.MAX_GRAMMAR_BYTES);
             requireText("user", user, MAX_TEXT_BYTES);
             requireRange("prompt tokens", prompt.size(), 1, Generate.MAX_PROMPT_BYTES);
             requireRange("max tokens", maxTokens, 1, Generate.MAX_TOKENS);
@@ -1002,7 +1008,7 @@ public sealed interface Frame {
         }
     }
 
-    /** A part of an exchange with a machine that owns its client's answer. Only a peer with {@link Feature#TAKEOVER} gets it. */
+    /** A part of an exchange with a machine that owns its client's answer. */
     record DoorMessage(ByteBuffer message) implements Frame {
         public static final int MAX_BYTES = 96 << 20;
 
@@ -1011,7 +1017,7 @@ public sealed interface Frame {
         }
     }
 
-    /** Gives the trace of the {@link DoorAsk} that follows. Only a peer with {@link Feature#TRACES} gets it. */
+    /** Gives the trace of the {@link DoorAsk} that follows. */
     record DoorTrace(TraceContext parent) implements Frame {}
 
     /** The answer begins. @param contentType as the header of that name, empty for none */
@@ -1246,7 +1252,7 @@ public sealed interface Frame {
         }
     }
 
-    /** A machine's part in loading on demand, which is answered with the receiver's. Only a peer with {@link Feature#RESIDENCY} gets it. */
+    /** A machine's part in loading on demand, which is answered with the receiver's. */
     record Residency(ByteBuffer report) implements Frame {
         public static final int MAX_BYTES = 1 << 20;
 
@@ -1268,19 +1274,17 @@ public sealed interface Frame {
      * A question and its answer alike.
      *
      * @param digest the SHA-256 of the sender's list
-     * @param list a {@code shoal.codec.models.ModelList}; empty unless the reader's is known to differ
-     * @param disk the sender's {@code shoal.codec.models.DiskReport}
+     * @param disk the sender's {@code shoal.codec.models.DiskMessage}
      */
-    record Models(Hash256 digest, ByteBuffer list, ByteBuffer disk) implements Frame {
+    record Models(Hash256 digest, ByteBuffer disk) implements Frame {
         public static final int MAX_BYTES = 8 << 20;
 
         public Models {
-            requireRange("bytes of a list", list.remaining(), 0, MAX_BYTES);
             requireRange("bytes of a report", disk.remaining(), 0, MAX_BYTES);
         }
     }
 
-    /** A step in the exchange of a swarm's records, which is answered in kind. Only a peer with {@link Feature#RECORDS} gets it. */
+    /** A step in the exchange of a swarm's records, which is answered in kind. */
     record Records(ByteBuffer message) implements Frame {
         public static final int MAX_BYTES = 16 << 20;
 
@@ -1310,7 +1314,6 @@ public sealed interface Frame {
             return underWay.stream().mapToInt(each -> 1 << each.ordinal()).sum();
         }
 
-        /** The bits of later versions are ignored. */
         static Work ofBits(int bits) {
             return new Work(Stream.of(Urgency.values())
                     .filter(each -> (bits >> each.ordinal() & 1) == 1)

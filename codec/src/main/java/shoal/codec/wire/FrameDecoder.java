@@ -23,7 +23,6 @@ public final class FrameDecoder {
     private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
 
     private final StreamKind kind;
-    private final Protocol protocol;
     private final byte[] head = new byte[MAX_HEAD_BYTES];
     private int headSize;
     private @Nullable FrameType type;
@@ -31,15 +30,14 @@ public final class FrameDecoder {
     private ByteBuffer payload = NOTHING;
     private int largest = Integer.MAX_VALUE;
 
-    /** Reads frames of {@link Protocol#V1} behind the stream's kind, which the caller has read. */
+    /** Reads the frames behind the stream's kind, which the caller has read. */
     public FrameDecoder(StreamKind kind) {
-        this(kind, Protocol.V1, ByteBuffer::allocate);
+        this(kind, ByteBuffer::allocate);
     }
 
-    /** Reads one payload. @throws MalformedException with the field and what is allowed */
-    public FrameDecoder(StreamKind kind, Protocol protocol, IntFunction<ByteBuffer> bulk) {
+    /** @param bulk gives the memory for a payload of pieces, activations or pages */
+    public FrameDecoder(StreamKind kind, IntFunction<ByteBuffer> bulk) {
         this.kind = kind;
-        this.protocol = protocol;
         this.bulk = bulk;
     }
 
@@ -83,7 +81,7 @@ public final class FrameDecoder {
             ByteBuffer whole = payload.flip();
             type = null;
             payload = NOTHING;
-            frames.accept(decode(current, whole, protocol));
+            frames.accept(decode(current, whole));
         }
     }
 
@@ -107,8 +105,7 @@ public final class FrameDecoder {
         if (!parsed.isAllowedOn(kind)) {
             throw new MalformedException("frame " + parsed + " is not allowed on a stream of kind " + kind);
         }
-        long size = cursor.readVarint(
-                parsed + " size", 0, Math.min(largest, parsed.maxPayloadBytes() + protocol.laterFieldBytes()));
+        long size = cursor.readVarint(parsed + " size", 0, Math.min(largest, parsed.maxPayloadBytes()));
         payload = parsed == FrameType.PIECE_DATA
                         || parsed == FrameType.ACTIVATION
                         || parsed == FrameType.KEY_VALUES
@@ -121,13 +118,11 @@ public final class FrameDecoder {
         return parsed;
     }
 
-    private static Frame decode(FrameType type, ByteBuffer payload, Protocol protocol) {
+    private static Frame decode(FrameType type, ByteBuffer payload) {
         var cursor = new ByteCursor(payload);
         try {
-            Frame frame = PayloadCodec.of(type).read(type, cursor, protocol);
-            if (!protocol.allowsLaterFields()) {
-                cursor.expectEnd("frame " + type);
-            }
+            Frame frame = PayloadCodec.of(type).read(type, cursor);
+            cursor.expectEnd("frame " + type);
             return frame;
         } catch (IllegalArgumentException refused) {
             throw new MalformedException("frame " + type + ": " + refused.getMessage(), refused);
@@ -172,7 +167,8 @@ public final class FrameDecoder {
                         1,
                         () -> c.readText("DRY sequence breaker", Sampling.Dry.MAX_BREAKER_BYTES)));
         var xtc = new Sampling.Xtc(readFloat(c, "XTC probability"), readFloat(c, "XTC threshold"));
-        Sampling.Mirostat mirostat = readFlag(c, "mirostat")
+        long parts = c.readVarint("optional parts", 0, FrameEncoder.HAS_MIROSTAT | FrameEncoder.HAS_THINKING);
+        Sampling.Mirostat mirostat = (parts & FrameEncoder.HAS_MIROSTAT) != 0
                 ? new Sampling.Mirostat(readFloat(c, "mirostat tau"), readFloat(c, "mirostat eta"))
                 : null;
         List<Sampling.Bias> biases = readList(
@@ -182,6 +178,7 @@ public final class FrameDecoder {
                 5,
                 () -> new Sampling.Bias((int) c.readVarint("token", 0, Integer.MAX_VALUE), readFloat(c, "logit bias")));
         String grammar = c.readText("grammar", Sampling.MAX_GRAMMAR_BYTES);
+        ThinkingBudget thinking = (parts & FrameEncoder.HAS_THINKING) != 0 ? ThinkingBudget.read(c) : null;
         int logprobs = (int) c.readVarint("logprobs", 0, Sampling.MAX_LOGPROBS);
         return new Sampling(
                 temperature,
@@ -195,6 +192,7 @@ public final class FrameDecoder {
                 mirostat,
                 biases,
                 grammar,
+                thinking,
                 logprobs,
                 c.readLong("seed"));
     }

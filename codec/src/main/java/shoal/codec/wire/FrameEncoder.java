@@ -7,6 +7,11 @@ import shoal.codec.base.ByteWriter;
 
 /** Frames to bytes. Bulk bytes are not copied: they come back as a buffer of their own, to be sent behind the first. */
 public final class FrameEncoder {
+    /** The bits that say which optional parts a {@link Sampling} has. */
+    static final int HAS_MIROSTAT = 1;
+
+    static final int HAS_THINKING = 2;
+
     private FrameEncoder() {}
 
     /** One or two buffers to send in this order; the second is the frame's own bulk buffer. */
@@ -94,7 +99,7 @@ public final class FrameEncoder {
         putFloat(w, sampling.xtc().probability());
         putFloat(w, sampling.xtc().threshold());
         Sampling.Mirostat mirostat = sampling.mirostat();
-        w.putByte(mirostat == null ? 0 : 1);
+        w.putByte((mirostat == null ? 0 : HAS_MIROSTAT) | (sampling.thinking() == null ? 0 : HAS_THINKING));
         if (mirostat != null) {
             putFloat(w, mirostat.tau());
             putFloat(w, mirostat.eta());
@@ -105,6 +110,9 @@ public final class FrameEncoder {
             putFloat(w, bias.bias());
         }
         w.putText(sampling.grammar());
+        if (sampling.thinking() instanceof ThinkingBudget budget) {
+            budget.write(w);
+        }
         w.putVarint(sampling.logprobs()).putLong(sampling.seed());
     }
 }

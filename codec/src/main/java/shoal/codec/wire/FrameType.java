@@ -99,7 +99,7 @@ public enum FrameType {
             0x63,
             Frame.JournalBegun.class,
             StreamKind.JOURNAL,
-            5 * Frame.Generate.MAX_PROMPT_BYTES + Sampling.MAX_GRAMMAR_BYTES + Sampling.MAX_OTHER_BYTES),
+            5 * Frame.Generate.MAX_PROMPT_BYTES + 2 * Sampling.MAX_GRAMMAR_BYTES + Sampling.MAX_OTHER_BYTES),
     JOURNAL_TOKEN(0x64, Frame.JournalToken.class, StreamKind.JOURNAL, 2 * 1024),
     JOURNAL_ENDED(0x65, Frame.JournalEnded.class, StreamKind.JOURNAL, 2 * 1024),
     JOURNAL_HEARD(0x66, Frame.JournalHeard.class, StreamKind.JOURNAL, 8),
@@ -114,7 +114,7 @@ public enum FrameType {
     ROSTER(0xa3, Frame.RosterNews.class, StreamKind.MEMBERS, Frame.RosterNews.MAX_BYTES + 16),
     ORDER(0xa4, Frame.Order.class, StreamKind.MEMBERS, Frame.Order.MAX_BYTES + 8),
     RESIDENCY(0xa9, Frame.Residency.class, StreamKind.MEMBERS, Frame.Residency.MAX_BYTES),
-    MODELS(0xa8, Frame.Models.class, StreamKind.MODELS, 2 * Frame.Models.MAX_BYTES + 48),
+    MODELS(0xa8, Frame.Models.class, StreamKind.MODELS, Frame.Models.MAX_BYTES + 48),
     DELIVERY(0xaa, Frame.Delivery.class, StreamKind.MODELS, Frame.Delivery.MAX_BYTES),
     RECORDS(0xac, Frame.Records.class, StreamKind.MEMBERS, Frame.Records.MAX_BYTES),
 

@@ -1,5 +1,6 @@
 package shoal.codec.wire;
 
+import static shoal.codec.wire.FrameDecoder.readFlag;
 import static shoal.codec.wire.FrameDecoder.readFloat;
 import static shoal.codec.wire.FrameDecoder.readList;
 import static shoal.codec.wire.FrameDecoder.readSampling;
@@ -16,6 +17,7 @@ import static shoal.codec.wire.FrameFields.readTokens;
 import static shoal.codec.wire.FrameFields.readTop;
 
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
@@ -28,7 +30,7 @@ final class GenerationFrameCodec implements PayloadCodec {
     private GenerationFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case GENERATE -> {
                 String prompt = c.readText("prompt", Frame.Generate.MAX_PROMPT_BYTES);
@@ -58,12 +60,12 @@ final class GenerationFrameCodec implements PayloadCodec {
                         c.readText("text", 32 * 1024),
                         c.readVarint("first token micros", 0, Varint.MAX),
                         c.readVarint("total micros", 0, Varint.MAX),
-                        !protocol.allowsLaterFields() || c.remaining() == 0 || c.readUnsignedByte("inexact") != 1);
+                        readFlag(c, "exact"));
             case ASK_PLAN -> new Frame.AskPlan((int) c.readVarint("sequences", 0, Frame.AskPlan.MAX_SEQUENCES + 1) - 1);
             case PLAN -> new Frame.Plan(c.readText("plan", Frame.Plan.MAX_BYTES));
             case ASK_SAMPLING -> new Frame.AskSampling();
             case SAMPLING_DEFAULTS -> new Frame.SamplingDefaults(readSamplingValues(c));
-            case ASK_DUTY -> new Frame.AskDuty(c.remaining() < Hash256.SIZE_BYTES ? null : c.readHash("model"));
+            case ASK_DUTY -> new Frame.AskDuty(c.readHash("model"));
             case ON_DUTY ->
                 new Frame.OnDuty(
                         c.readHash("model"),
@@ -103,20 +105,14 @@ final class GenerationFrameCodec implements PayloadCodec {
             case Frame.GenerationDone f -> {
                 w.putByte(f.stopped().ordinal()).putText(f.text());
                 w.putVarint(f.firstTokenMicros()).putVarint(f.totalMicros());
-                if (!f.exact()) {
-                    w.putByte(1);
-                }
+                w.putByte(f.exact() ? 1 : 0);
             }
             case Frame.AskPlan f -> w.putVarint(f.sequences() + 1);
             case Frame.Plan f -> w.putText(f.json());
             case Frame.AskSampling _ -> {}
             case Frame.SamplingDefaults f -> putSamplingValues(w, f.recommended());
             case Frame.AskWaiting _ -> {}
-            case Frame.AskDuty f -> {
-                if (f.model() != null) {
-                    w.putHash(f.model());
-                }
-            }
+            case Frame.AskDuty f -> w.putHash(Objects.requireNonNullElse(f.model(), Hash256.ZERO));
             case Frame.OnDuty f ->
                 w.putHash(f.model()).putByte(f.duty().ordinal()).putText(f.reason());
             case Frame.Resume f -> f.progress().write(w);

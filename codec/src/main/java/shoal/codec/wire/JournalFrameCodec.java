@@ -25,7 +25,7 @@ final class JournalFrameCodec implements PayloadCodec {
     private JournalFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case FOLLOW_JOURNAL -> new Frame.FollowJournal(c.readHash("model"));
             case JOURNAL_OPENED -> new Frame.JournalOpened((int) c.readVarint("term", 1, Integer.MAX_VALUE));
@@ -38,7 +38,16 @@ final class JournalFrameCodec implements PayloadCodec {
                 int maxTokens = (int) c.readVarint("max tokens", 1, Frame.Generate.MAX_TOKENS);
                 Sampling sampling = readSampling(c);
                 yield new Frame.JournalBegun(
-                        id, form, user, prompt, maxTokens, sampling, readStops(c), readFlag(c, "chances"));
+                        id,
+                        form,
+                        user,
+                        prompt,
+                        maxTokens,
+                        sampling,
+                        readStops(c),
+                        readFlag(c, "chances"),
+                        c.readText("continuation", Frame.MAX_TEXT_BYTES),
+                        c.readText("tools", Sampling.MAX_GRAMMAR_BYTES));
             }
             case JOURNAL_TOKEN ->
                 new Frame.JournalToken(
@@ -71,7 +80,7 @@ final class JournalFrameCodec implements PayloadCodec {
                 putSampling(w, f.sampling());
                 w.putVarint(f.stop().size());
                 f.stop().forEach(w::putText);
-                w.putByte(f.chances() ? 1 : 0);
+                w.putByte(f.chances() ? 1 : 0).putText(f.continuation()).putText(f.tools());
             }
             case Frame.JournalToken f -> {
                 w.putText(f.id()).putVarint(f.token());

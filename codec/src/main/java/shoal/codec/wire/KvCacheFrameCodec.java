@@ -17,7 +17,7 @@ final class KvCacheFrameCodec implements PayloadCodec {
     private KvCacheFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case KEY_VALUES ->
                 new Frame.KeyValues(

@@ -17,7 +17,7 @@ final class LivenessFrameCodec implements PayloadCodec {
     private LivenessFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case BEAT -> new Frame.Beat(readEpoch(c), c.readInt("number"));
             case BEAT_BACK ->

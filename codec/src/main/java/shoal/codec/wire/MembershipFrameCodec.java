@@ -17,7 +17,7 @@ final class MembershipFrameCodec implements PayloadCodec {
     private MembershipFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case ENVELOPE -> new Frame.Envelope(c.readText("envelope", Frame.Envelope.MAX_BYTES));
             case REDEEM ->
@@ -35,9 +35,7 @@ final class MembershipFrameCodec implements PayloadCodec {
             case RESIDENCY -> new Frame.Residency(c.readSlice("report", c.remaining()));
             case MODELS ->
                 new Frame.Models(
-                        c.readHash("digest"),
-                        ByteBuffer.wrap(c.readSizedBytes("list", Frame.Models.MAX_BYTES)),
-                        ByteBuffer.wrap(c.readSizedBytes("report", Frame.Models.MAX_BYTES)));
+                        c.readHash("digest"), ByteBuffer.wrap(c.readSizedBytes("report", Frame.Models.MAX_BYTES)));
             case ORDER -> new Frame.Order(c.readText("order", Frame.Order.MAX_BYTES));
             case RECORDS -> new Frame.Records(c.readSlice("message", c.remaining()));
             case DELIVERY -> new Frame.Delivery(c.readSlice("message", c.remaining()));
@@ -57,8 +55,7 @@ final class MembershipFrameCodec implements PayloadCodec {
                 putEndpoints(w, f.addresses());
             }
             case Frame.Admitted f -> write(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
-            case Frame.Models f ->
-                w.putHash(f.digest()).putSizedBytes(Frame.copy(f.list())).putSizedBytes(Frame.copy(f.disk()));
+            case Frame.Models f -> w.putHash(f.digest()).putSizedBytes(Frame.copy(f.disk()));
             case Frame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
             case Frame.Residency _ -> {}
             case Frame.Order f -> w.putText(f.json());

@@ -159,7 +159,7 @@ public record ModelPreset(
         return out.putText(chatTemplate).toBytes();
     }
 
-    /** Bytes after the known fields are left to later versions. @throws MalformedException if it is none */
+    /**  @throws MalformedException if it is none */
     public static ModelPreset parse(byte[] bytes) {
         var in = new ByteCursor(bytes);
         Supplier<String> text = () -> in.readText("text of a preset", MAX_BYTES);

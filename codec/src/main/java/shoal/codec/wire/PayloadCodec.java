@@ -5,7 +5,7 @@ import shoal.codec.base.ByteWriter;
 
 /** Reads and writes the payloads of one subject's frames, without the bulk bytes that {@link FrameEncoder} sends behind them. */
 interface PayloadCodec {
-    Frame read(FrameType type, ByteCursor c, Protocol protocol);
+    Frame read(FrameType type, ByteCursor c);
 
     void write(ByteWriter w, Frame frame);
 

@@ -16,7 +16,7 @@ final class PieceFrameCodec implements PayloadCodec {
     private PieceFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case LIST_FILES -> new Frame.ListFiles();
             case FILE_LIST -> new Frame.FileList(readList(c, "files", Frame.FileList.MAX_FILES, 66, () -> readFile(c)));

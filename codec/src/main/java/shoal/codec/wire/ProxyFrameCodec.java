@@ -10,7 +10,7 @@ final class ProxyFrameCodec implements PayloadCodec {
     private ProxyFrameCodec() {}
 
     @Override
-    public Frame read(FrameType type, ByteCursor c, Protocol protocol) {
+    public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case DOOR_TRACE -> new Frame.DoorTrace(TraceContext.read(c));
             case DOOR_ASK ->

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param mirostat null for none; else it replaces penalties, DRY and all the filters
  * @param logitBias added to the logits of these tokens, each at most once
  * @param grammar in GBNF, what may be generated; empty for anything
+ * @param thinking null for no limit
  * @param logprobs of how many of the likeliest tokens the log probabilities are told beside the chosen one's
  * @param seed of the counter-based generator: the same seed and position give the same choice
  */
@@ -38,6 +39,7 @@ public record Sampling(
         @Nullable Mirostat mirostat,
         List<Bias> logitBias,
         String grammar,
+        @Nullable ThinkingBudget thinking,
         int logprobs,
         long seed) {
     public static final int MAX_TOP_K = 1 << 24;
@@ -65,7 +67,7 @@ public record Sampling(
 
     /** Without any of the other steps. */
     public Sampling(float temperature, int topK, float topP, float minP, long seed) {
-        this(temperature, topK, topP, minP, 1, Penalties.NONE, Dry.NONE, Xtc.NONE, null, List.of(), "", 0, seed);
+        this(temperature, topK, topP, minP, 1, Penalties.NONE, Dry.NONE, Xtc.NONE, null, List.of(), "", null, 0, seed);
     }
 
     /**
@@ -182,16 +184,20 @@ public record Sampling(
 
     /** Whether the choice depends on tokens before it. */
     public boolean needsHistory() {
-        return mirostat == null && (penalties.isOn() || dry.isOn()) || !grammar.isEmpty();
+        return mirostat == null && (penalties.isOn() || dry.isOn()) || !grammar.isEmpty() || thinking != null;
     }
 
     /** Whether the choice needs to know what tokens stand for. */
     public boolean needsVocabulary() {
-        return mirostat == null && dry.isOn() || !grammar.isEmpty();
+        return mirostat == null && dry.isOn() || !grammar.isEmpty() || thinking != null;
     }
 
     public Sampling withGrammar(String gbnf) {
         return with(draft -> draft.grammar = gbnf);
+    }
+
+    public Sampling withThinking(@Nullable ThinkingBudget budget) {
+        return with(draft -> draft.thinking = budget);
     }
 
     public Sampling withTypicalP(float share) {
@@ -251,6 +257,7 @@ public record Sampling(
                 draft.mirostat,
                 draft.logitBias,
                 draft.grammar,
+                draft.thinking,
                 draft.logprobs,
                 draft.seed);
     }
@@ -264,6 +271,7 @@ public record Sampling(
         private @Nullable Mirostat mirostat;
         private List<Bias> logitBias;
         private String grammar;
+        private @Nullable ThinkingBudget thinking;
         private int logprobs;
         private long seed;
 
@@ -275,6 +283,7 @@ public record Sampling(
             mirostat = from.mirostat;
             logitBias = from.logitBias;
             grammar = from.grammar;
+            thinking = from.thinking;
             logprobs = from.logprobs;
             seed = from.seed;
         }

@@ -87,6 +87,7 @@ public record SamplingValues(Map<Setting, Float> values) {
                 mirostat(base.mirostat()),
                 base.logitBias(),
                 base.grammar(),
+                base.thinking(),
                 base.logprobs(),
                 base.seed());
     }

@@ -33,7 +33,7 @@ public enum Urgency {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** A name of a later version counts as {@link #NOW}, as all names do in a version that knows none. */
+    /** A command that names none means {@link #NOW}. */
     public static Urgency ofText(String text) {
         for (Urgency each : values()) {
             if (each.text().equals(text)) {

@@ -19,25 +19,23 @@ final class ArithmeticTest {
         return Arithmetic.ofPipeline(Stream.of(stages).map(Arithmetic::parse).toList(), CUT, rounded);
     }
 
-    /** The second and the third column are what Shoal 0.6 sends and stores. */
+    /** The last two columns are what a file stores. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            cpu                              | cpu                        | cpu                        | f16
-            cpu, int8 cache                  | cpu, int8 cache            | cpu                        | int8
-            cpu, corrected, int8 cache       | cpu, corrected, int8 cache | cpu, corrected             | int8
-            cpu, q8_0 cache                  | cpu                        | cpu                        | q8_0
-            cpu, f32 cache, corrected        | cpu, corrected             | cpu, corrected             | f32
-            by batch: ggml:CUDA0, q8_0 cache | by batch: ggml:CUDA0       | by batch: ggml:CUDA0       | q8_0
-            cpu, long RoPE, q8_0 cache       | cpu                        | cpu, long RoPE             | q8_0
-            cpu, q4_0 cache                  | cpu, q4_0 cache            | cpu, q4_0 cache            | f16
+            cpu                              | cpu                        | f16
+            cpu, int8 cache                  | cpu                        | int8
+            cpu, corrected, int8 cache       | cpu, corrected             | int8
+            cpu, q8_0 cache                  | cpu                        | q8_0
+            cpu, f32 cache, corrected        | cpu, corrected             | f32
+            by batch: ggml:CUDA0, q8_0 cache | by batch: ggml:CUDA0       | q8_0
+            cpu, long RoPE, q8_0 cache       | cpu, long RoPE             | q8_0
+            cpu, q4_0 cache                  | cpu, q4_0 cache            | f16
             """)
-    void olderVersionsKeepTheirTexts(String text, String sent, String stored, String cache) {
+    void storedTextsKeepTheirMeaning(String text, String stored, String cache) {
         Arithmetic arithmetic = Arithmetic.parse(text);
         assertEquals(text, arithmetic.text());
-        assertEquals(sent, arithmetic.textOfOlderNodes());
         assertEquals(stored, arithmetic.textBesideCache());
         assertEquals(arithmetic, Arithmetic.parse(stored, cache));
-        assertEquals(arithmetic, Arithmetic.parse(arithmetic.textNamingCache()));
     }
 
     @Test
@@ -79,7 +77,7 @@ final class ArithmeticTest {
     }
 
     @Test
-    void inexactPagesAreSharedOnlyWithinOneVersionOfAModel() {
+    void inexactPagesAreSharedWithTheirCorrection() {
         assertEquals(
                 "by batch: any",
                 pipeline(List.of(), "cpu", "gpu").onAnyKernels().text());
@@ -88,8 +86,5 @@ final class ArithmeticTest {
                 pipeline(List.of(), "cpu, corrected", "gpu, corrected")
                         .onAnyKernels()
                         .text());
-        Arithmetic both = pipeline(List.of(), "cpu, corrected", "cpu");
-        assertTrue(both.dependsOnBatch() && both.text().endsWith(", partly corrected"));
-        assertEquals(both, both.onAnyKernels());
     }
 }

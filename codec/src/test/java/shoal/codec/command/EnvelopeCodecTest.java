@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -83,7 +82,8 @@ class EnvelopeCodecTest {
                 new Envelope.Failure(
                         "LOAD_SHARD",
                         "req-123",
-                        String.valueOf(CommandException.torrentRequired(5).getMessage())));
+                        String.valueOf(CommandException.torrentRequired(5).getMessage()),
+                        ErrorCode.INTERNAL));
         same(
                 """
                 {
@@ -119,8 +119,8 @@ class EnvelopeCodecTest {
         return List.of(
                 new Command.LoadShard(3, "stories", new LayerRange(4, 7), HASH),
                 new Command.LoadShard(0, null, null, null),
-                new Command.LoadShard(1, null, null, HASH, 5L << 40, null, Urgency.NOW, Overlays.NONE),
-                new Command.LoadShard(1, null, null, HASH, 0, null, Urgency.SPARE, Overlays.NONE),
+                new Command.LoadShard(1, null, null, HASH, 5L << 40, null, Urgency.NOW, Overlays.NONE, false),
+                new Command.LoadShard(1, null, null, HASH, 0, null, Urgency.SPARE, Overlays.NONE, false),
                 new Command.LoadShard(
                         1,
                         null,
@@ -131,7 +131,8 @@ class EnvelopeCodecTest {
                         Urgency.NOW,
                         new Overlays(
                                 new Frame.FileEntry(HASH, HASH, "a.gguf", 7),
-                                new Frame.FileEntry(HASH, HASH, "d.gguf", 9))),
+                                new Frame.FileEntry(HASH, HASH, "d.gguf", 9)),
+                        false),
                 new Command.UnloadShard(2, null, null),
                 new Command.UnloadShard(2, new LayerRange(1, 3), HASH),
                 new Command.ListFiles(),
@@ -151,7 +152,10 @@ class EnvelopeCodecTest {
                         ActivationType.F16,
                         512,
                         false,
-                        new Command.Term(HASH, 1)),
+                        new Command.Term(HASH, 1),
+                        Command.Senders.NONE,
+                        false,
+                        false),
                 new Command.ExecuteTask(
                         7,
                         Epoch.FIRST,
@@ -164,7 +168,10 @@ class EnvelopeCodecTest {
                         ActivationType.F32,
                         512,
                         true,
-                        new Command.Term(HASH, Integer.MAX_VALUE)),
+                        new Command.Term(HASH, Integer.MAX_VALUE),
+                        Command.Senders.NONE,
+                        false,
+                        false),
                 new Command.Generate("Once \"upon\" a time 🐟\n", 48, Sampling.GREEDY),
                 new Command.Generate(
                         "Once",
@@ -183,6 +190,7 @@ class EnvelopeCodecTest {
                                         new Sampling.Bias(7, -1.5f),
                                         new Sampling.Bias(70_000, Float.NEGATIVE_INFINITY)),
                                 "root ::= \"a\"+",
+                                null,
                                 5,
                                 -1)),
                 new Command.ShardLoaded(3, new LayerRange(6, 7)),
@@ -205,7 +213,7 @@ class EnvelopeCodecTest {
 
     static List<Envelope> replies() {
         return List.of(
-                new Envelope.Failure("STATUS", "r", "no"),
+                new Envelope.Failure("STATUS", "r", "no", ErrorCode.INTERNAL),
                 new Envelope.Success("LOAD_SHARD", "r", new Result.ShardReady(1, "p", new LayerRange(0, 3))),
                 new Envelope.Success("UNLOAD_SHARD", "r", new Result.ShardDropped(1)),
                 new Envelope.Success(
@@ -226,9 +234,7 @@ class EnvelopeCodecTest {
                                 CONTACT,
                                 List.of(new Result.ComputeDevice("opencl:0", "Big", "Driver 1", 1L << 36, 1L << 42)),
                                 List.of(new Result.Speed("Q8_0", 12_345_678_901L, 15_000_000_000L)),
-                                Set.of(ActivationType.F32),
-                                true,
-                                List.of(),
+                                Result.KvCacheOffer.NONE,
                                 "",
                                 List.of(),
                                 null,
@@ -246,7 +252,8 @@ class EnvelopeCodecTest {
                 new Envelope.Success(
                         "EXECUTE_TASK",
                         "r",
-                        new Result.TaskAccepted(-1, 2, true, 4096, false, "shoal-1", 0, Result.HeldCopies.NONE)),
+                        new Result.TaskAccepted(
+                                -1, 2, true, 4096, false, "shoal-1", 0, Result.HeldCopies.NONE, 0, 0, false)),
                 new Envelope.Success(
                         "EXECUTE_TASK",
                         "r",
@@ -258,7 +265,10 @@ class EnvelopeCodecTest {
                                 true,
                                 "shoal-1",
                                 0,
-                                new Result.HeldCopies(Map.of(5L, 16, -5L, 4096), 1_700))),
+                                new Result.HeldCopies(Map.of(5L, 16, -5L, 4096), 1_700),
+                                0,
+                                0,
+                                false)),
                 new Envelope.Success("EXECUTE_TASK", "r", Result.TaskAccepted.outranked(-1, 2, 7)),
                 new Envelope.Success("STAND_BY", "r", new Result.StandsBy(3)),
                 new Envelope.Success("SHARE_EXPERTS", "r", new Result.ExpertsShared()),
@@ -315,19 +325,5 @@ class EnvelopeCodecTest {
                 assertEquals(failure, EnvelopeCodec.readReply(EnvelopeCodec.write(failure)));
             }
         }
-    }
-
-    @Test
-    void aFailureOfAnOldPeerGetsItsCodeFromItsTextAndAnUnknownCodeIsInternal() {
-        String reply = "{\"command\": \"LOAD_SHARD\", \"status\": \"error\", \"error\": %s}";
-        Map.of(
-                        "\"Use more shards, a shorter compute.contextLength, or a larger compute.memoryBytes.\"",
-                        ErrorCode.MEMORY,
-                        "\"no seeder\"",
-                        ErrorCode.INTERNAL,
-                        "\"compute.memoryBytes\", \"code\": 999",
-                        ErrorCode.INTERNAL)
-                .forEach((rest, code) -> assertEquals(
-                        code, ((Envelope.Failure) EnvelopeCodec.readReply(reply.formatted(rest))).code(), rest));
     }
 }

@@ -64,13 +64,6 @@ class LinkRatesTest {
     }
 
     @Test
-    void anOlderNodeCountsWithItsAdapter() {
-        rates.measured(WAY, GroupMessage.Rate.UNKNOWN, 0);
-        assertEquals(Map.of(), rates.awaited(Set.of(WAY)));
-        assertEquals(ADAPTERS, rates.over(ADAPTERS));
-    }
-
-    @Test
     void aLinkIsMeasuredEverMoreRarely() {
         int measured = 0;
         for (long now = 0;

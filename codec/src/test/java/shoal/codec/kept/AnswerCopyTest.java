@@ -1,6 +1,5 @@
 package shoal.codec.kept;
 
-import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -8,9 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import shoal.codec.base.ByteWriter;
 import shoal.codec.kept.SimKeepers.Keeper;
-import shoal.codec.wire.Progress;
 
 final class AnswerCopyTest {
     private final SimKeepers world = new SimKeepers(1);
@@ -102,28 +99,5 @@ final class AnswerCopyTest {
         assertNull(laptop.replica);
         world.run(120);
         assertTrue(laptop.has(AnswerTranscript::isWhole));
-    }
-
-    @Test
-    void theMessagesOfAnOlderMachineAreRead() {
-        var out = new ByteWriter()
-                .putBytes(new byte[] {2, 3, 4, 0, 0, 0})
-                .putText(AnswerTranscript.CHAT)
-                .putText("{}")
-                .putVarint(0);
-        Progress.NONE.write(out);
-        byte[] old = out.putText("hm")
-                .putText("Hi")
-                .putText("")
-                .putText("")
-                .putByte(0)
-                .toBytes();
-
-        var push = (AnswerReplicationRequest.Push) AnswerReplicationRequest.read(old);
-
-        assertEquals(AnswerTranscript.Growth.ofText("hm", "Hi"), push.delta().growth());
-        assertEquals(new AnswerReplicationRequest.Push(2, 3, 4, push.delta(), null), push);
-        assertArrayEquals(old, push.toBytes());
-        assertEquals(new AnswerReplicationRequest.Probe(false), AnswerReplicationRequest.read(new byte[1]));
     }
 }

@@ -291,7 +291,7 @@ class AdministrationTest {
                 new Invitation(Hash256.sha256(ticket), Right.COMPUTE, nowSeconds, nowSeconds + 60, 1, true),
                 KEYS.get(by));
         var wish = new Frame.Redeem(ByteBuffer.wrap(ticket), "m" + whom, 1, false, List.of());
-        Roster with = ledger.redeem(wish, KEYS.get(whom).id(), true, known.roster(), nowSeconds + 1, 100 + whom)
+        Roster with = ledger.redeem(wish, KEYS.get(whom).id(), known.roster(), nowSeconds + 1, 100 + whom)
                 .roster();
         return known.act(new Act.Admit(with.member(KEYS.get(whom).id()).orElseThrow()), KEYS.get(by));
     }

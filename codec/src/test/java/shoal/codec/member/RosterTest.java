@@ -58,7 +58,6 @@ final class RosterTest {
         Ledger.Redeemed redeemed = ledger.redeem(
                 new Frame.Redeem(ticket, "attic\u001b", canStandBy ? 8 : 6, false, List.of()),
                 id(machine),
-                true,
                 roster,
                 now,
                 ++serials);
@@ -272,7 +271,7 @@ final class RosterTest {
         ByteBuffer ticket = ByteBuffer.allocate(InvitationCode.TICKET_BYTES);
         Member member = ledger.issue(
                         new Invitation(Hash256.sha256(ticket.duplicate()), invited, NOW, NOW, 1, mayCoordinate), OWNER)
-                .redeem(new Frame.Redeem(ticket, "attic", room, false, List.of()), id(1), false, roster, NOW, 1)
+                .redeem(new Frame.Redeem(ticket, "attic", room, false, List.of()), id(1), roster, NOW, 1)
                 .roster()
                 .members()
                 .getLast();

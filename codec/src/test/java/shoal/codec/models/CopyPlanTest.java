@@ -1,7 +1,6 @@
 package shoal.codec.models;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -27,7 +26,7 @@ class CopyPlanTest {
     private static final Hash256 ROOT = MODEL.files().root();
 
     /**
-     * @param told its pieces, and any of: off (for almost a day), gone (for a day), full (no room), mirror, deleting, older, computes (and may
+     * @param told its pieces, and any of: off (for almost a day), gone (for a day), full (no room), mirror, deleting, computes (and may
      *     not stand by)
      */
     private static MemberDisk disk(int number, String told) {
@@ -43,7 +42,7 @@ class CopyPlanTest {
                 told.contains("off") || told.contains("gone") ? State.OFF : State.ON,
                 NOW - CopyPlan.REPLACE_AFTER.toMillis() + (told.contains("gone") ? 0 : 1),
                 report,
-                told.contains("older") ? null : intent);
+                intent);
     }
 
     private static CopyPlan plan(List<String> told, boolean canFetchAgain) {
@@ -70,7 +69,7 @@ class CopyPlanTest {
         var both = new DiskReport(
                 0, 0, List.of(Disks.held(ROOT, all), Disks.held(projector.piecesRoot(), all)), List.of());
         List<MemberDisk> disks = List.of(
-                new MemberDisk(Disks.member(0, Right.COORDINATE), State.OFF, NOW, both, null),
+                new MemberDisk(Disks.member(0, Right.COORDINATE), State.OFF, NOW, both, DiskIntent.NONE),
                 disk(1, "####"),
                 disk(2, "...."));
         var list = new ModelList(List.of(MODEL.withFiles(seeing)));
@@ -90,8 +89,6 @@ class CopyPlanTest {
         "####; #### gone mirror; ...., m2",
         "####; #### mirror; #### mirror, m1",
         "####; ....; ##.. mirror full, m2",
-        "####; .... older; ...., m1",
-        "####; .... full; .... older; ...., m3",
         "....; #### mirror; ...., m1 m2",
         "#### gone; #### mirror; ...., m1 m2",
         "#### off; #### mirror; ...., m1",
@@ -140,7 +137,6 @@ class CopyPlanTest {
         "####; ####, false, true",
         "####; #### off, false, false",
         "####; #### deleting, false, false",
-        "####; #### older, false, false",
         "####; ##..; ..##, false, true",
         "##..; ###., false, true",
         "##..; .###; #### off, false, false",
@@ -153,7 +149,7 @@ class CopyPlanTest {
     }
 
     @Test
-    void eachMessageIsReadBackAndAnOlderMachineReadsItsReport() {
+    void eachMessageIsReadBackAndSoIsAStoredReportAlone() {
         MemberDisk disk = disk(1, "##.. mirror deleting off");
         var told = new DiskMessage(disk.report(), disk.intent(), null);
         for (DiskMessage message : List.of(
@@ -164,6 +160,8 @@ class CopyPlanTest {
             assertEquals(message, DiskMessage.parse(message.toBytes()));
             assertEquals(disk.report(), DiskReport.parse(message.toBytes()));
         }
-        assertNull(DiskMessage.parse(disk.report().toBytes()).intent());
+        assertEquals(
+                new DiskMessage(disk.report(), DiskIntent.NONE, null),
+                DiskMessage.parseStored(disk.report().toBytes()));
     }
 }

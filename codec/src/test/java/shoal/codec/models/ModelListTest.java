@@ -103,7 +103,7 @@ final class ModelListTest {
                 List.of(new DiskReport.Pull("a", 1, "pulling", 2, 3, true)),
                 List.of(new DiskReport.Wait(files(1).root(), "waiting")));
         assertEquals(report, DiskReport.parse(report.toBytes()));
-        assertEquals(DiskReport.NONE, DiskReport.parse(new byte[4]), "commit 6bb8d284 sends no waits");
+        assertEquals(DiskReport.NONE, DiskMessage.parseStored(new byte[4]).report(), "Shoal 0.3 has stored no waits");
         damage(report.toBytes(), DiskReport::parse);
         damage(
                 with(ModelList.EMPTY, ModelEntry.of("a", 1, "b", SECRET, files(1)))

@@ -44,7 +44,6 @@ record DraftTimeBudgetSimTest(int stages, int hopMicros, int tokenMicros, int ne
     private Rates run(double storyHits, double neighbourHits) {
         var world = new ServingWorld(1, stages, ServingWorld.settings(8, 4));
         world.endTokens = Set.of();
-        world.runsAhead = true;
         world.hopMicros = hopMicros;
         world.fixedMicros = 20_000 / stages;
         world.tokenMicros = tokenMicros / stages;

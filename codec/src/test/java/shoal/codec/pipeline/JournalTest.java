@@ -128,7 +128,7 @@ final class JournalTest {
 
     private static Frame begun(String id, int maxTokens) {
         return new Frame.JournalBegun(
-                id, "", "", Collections.nCopies(3, 1), maxTokens, Sampling.GREEDY, List.of(), false);
+                id, "", "", Collections.nCopies(3, 1), maxTokens, Sampling.GREEDY, List.of(), false, "NONE", "{}");
     }
 
     private static Frame token(String id) {

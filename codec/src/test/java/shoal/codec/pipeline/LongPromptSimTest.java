@@ -211,12 +211,12 @@ class LongPromptSimTest {
     }
 
     @Test
-    void anOldLastStageIsNamedAndOthersGoOn() {
+    void wrongScoresFailTheirRequestAndOthersGoOn() {
         start(Costs.CPU, 2, ONE_CONTEXT);
         world.lastStage().knowsScoring = false;
         Answer other = ask(world.randomPrompt(10), 50);
         String end = scored(world.randomPrompt(100)).end;
-        assertTrue(end.startsWith("UNSUPPORTED: the node with the last layers is too old"), end);
+        assertTrue(end.startsWith("MALFORMED: the node with the last layers has scored"), end);
         world.runUntil(world::allOver);
         assertEquals("LENGTH", other.end);
         checkUntroubled();

@@ -148,7 +148,6 @@ class PeopleSimTest {
         int stages = 1 + dice.nextInt(3);
         start(Costs.TINY, stages, 1 + dice.nextInt(8), 1000, 1024 << dice.nextInt(3), seed % 3 == 0 ? 2 : 0);
         world.looksUp = dice.nextBoolean();
-        world.runsAhead = dice.nextBoolean();
         world.start();
         List<Integer> shared = world.randomPrompt(200);
         for (int i = 0; i < 60; i++) {

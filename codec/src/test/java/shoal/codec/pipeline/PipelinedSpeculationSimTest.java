@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -29,7 +28,6 @@ class PipelinedSpeculationSimTest {
         var world = new ServingWorld(seed, 2, ServingWorld.settings(8, 4));
         world.endTokens = Set.of();
         world.hopMicros = HOP_MICROS;
-        world.runsAhead = true;
         return world;
     }
 
@@ -58,7 +56,6 @@ class PipelinedSpeculationSimTest {
         }
         world.looksUp = seed % 3 == 0;
         world.guessMicros = seed % 5 == 0 ? 200 : 0;
-        world.runsAhead = dice.nextInt(5) > 0;
         world.hasStrangers = dice.nextBoolean();
         world.rightGuesses = 0.6 + dice.nextDouble(0.4);
         world.hopMicros = 100 + dice.nextInt(seed % 4 == 0 ? 500 : 20_000);
@@ -110,18 +107,14 @@ class PipelinedSpeculationSimTest {
         assertTrue(world.mostAhead >= 3, "on their way: " + world.mostAhead);
     }
 
-    /** Older nodes get the same guesses, one slice at a time. The draft model is slow enough for that to matter. */
+    /** One slice of guesses at a time gains about 1.5 here, since the draft model is slow. */
     @Test
     void runningAheadBeatsWaitingForEachResult() {
-        double[] rates = new double[2];
-        for (int ahead = 0; ahead < 2; ahead++) {
-            ServingWorld world = far(2);
-            world.runsAhead = ahead == 1;
-            world.rightGuesses = 0.9;
-            world.draftModel(8000);
-            rates[ahead] = tokensPerSecond(world);
-        }
-        assertTrue(rates[0] > 1.5 * withoutGuesses(far(2)) && rates[1] > 1.2 * rates[0], Arrays.toString(rates));
+        ServingWorld world = far(2);
+        world.rightGuesses = 0.9;
+        world.draftModel(8000);
+        double gain = tokensPerSecond(world) / withoutGuesses(far(2));
+        assertTrue(gain > 1.5 * 1.2, "gain " + gain);
     }
 
     /** The stages are those of a large model on a processor, where each wrong guess takes real time. */
@@ -175,7 +168,6 @@ class PipelinedSpeculationSimTest {
         for (int drafts = 0; drafts < 2; drafts++) {
             var world = new ServingWorld(5, stages, ServingWorld.settings(8, 4));
             world.endTokens = Set.of();
-            world.runsAhead = true;
             world.drafts = drafts == 1;
             world.fixedMicros = 45_000 / stages;
             world.tokenMicros = tokenMicros / stages;
@@ -201,21 +193,18 @@ class PipelinedSpeculationSimTest {
     @ParameterizedTest
     @CsvSource({
         "13000, false, 1, 0.3, 0.97",
-        "13000, true, 1, 0.5, 0.97",
-        "13000, true, 3, 0.5, 0.97",
-        "13000, false, 3, 0.5, 0.97",
-        "13000, true, 1, 0.97, 2",
-        "13000, true, 2, 0.3, 0.97",
-        "13000, true, 6, 0.5, 0.97",
-        "2600, true, 1, 0.7, 1.3"
+        "13000, 1, 0.5, 0.97",
+        "13000, 3, 0.5, 0.97",
+        "13000, 1, 0.97, 2",
+        "13000, 2, 0.3, 0.97",
+        "13000, 6, 0.5, 0.97",
+        "2600, 1, 0.7, 1.3"
     })
-    void draftsDoNotClogASlowLink(
-            int activationMicros, boolean runsAhead, int answers, double right, double leastGain) {
+    void draftsDoNotClogASlowLink(int activationMicros, int answers, double right, double leastGain) {
         double[] nanos = new double[2];
         for (int drafts = 0; drafts < 2; drafts++) {
             var world = new ServingWorld(7, 3, ServingWorld.settings(8, 4));
             world.endTokens = Set.of();
-            world.runsAhead = runsAhead;
             world.drafts = drafts == 1;
             world.looksUp = true;
             world.rightGuesses = right;

@@ -86,7 +86,7 @@ class SchedulerFaultsTest {
 
     @Test
     void aStepsDeadlineFollowsItsCostItsDepthAndItsRows() {
-        stages.traits = new StageTraits(List.of(), 256, false, false, false, 5000, Integer.MAX_VALUE);
+        stages.traits = new StageTraits(List.of(), 256, false, false, 5000, Integer.MAX_VALUE);
         stages.linkMillis = 3;
         stages.ready(3, 100);
         stages.submit(1, 10, 1);

@@ -73,7 +73,7 @@ class SchedulerRoomTest {
 
     @Test
     void anAnswerEndsWithAContextThatIsNotLimitedByMemory() {
-        stages.traits = new StageTraits(List.of(), 256, false, false, false, 0, 16);
+        stages.traits = new StageTraits(List.of(), 256, false, false, 0, 16);
         stages.ready(1, 2);
         stages.submit(1, 14, 9);
         stages.back();
@@ -137,7 +137,7 @@ class SchedulerRoomTest {
 
     @Test
     void anAnswerAtTheEndOfTheMemoryWaitsForMore() {
-        stages.traits = new StageTraits(List.of(), 256, false, false, false, 0, 32);
+        stages.traits = new StageTraits(List.of(), 256, false, false, 0, 32);
         stages.ready(1, 2);
         stages.feed(new Input.TakeOver(request(1, 31, 9, ""), false));
         stages.finish();

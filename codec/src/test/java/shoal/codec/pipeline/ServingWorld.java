@@ -25,10 +25,12 @@ import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.command.Result;
 import shoal.codec.draft.Proposal;
+import shoal.codec.prefix.PageHashes;
 import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.EngineSettings;
+import shoal.codec.serving.KvMover;
 import shoal.codec.serving.PlainSurroundings;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
@@ -68,9 +70,6 @@ final class ServingWorld extends PlainSurroundings {
     boolean looksUp;
 
     int frameTokens = BatchHead.MAX_TOKENS;
-
-    /** Whether the stages know hidden and unverified tokens. */
-    boolean runsAhead;
 
     /** Whether a stage must not see token ids. */
     boolean hasStrangers;
@@ -448,10 +447,9 @@ final class ServingWorld extends PlainSurroundings {
                     "cpu",
                     0,
                     new Result.HeldCopies(copied.positions(), copied.nanosPerPosition()),
-                    0,
+                    Math.clamp((long) pages * PageHashes.PAGE_POSITIONS, 1, Integer.MAX_VALUE),
                     machines[slot].recurrent ? snapshotPages : 0,
-                    guessMicros > 0,
-                    runsAhead));
+                    guessMicros > 0));
         }
         driver.feed(new EngineInput.Move(pipeline(epoch, IntStream.range(0, stages)), tried));
         driver.feed(new EngineInput.Joined(NUMBER, epoch, accepted));
@@ -468,7 +466,7 @@ final class ServingWorld extends PlainSurroundings {
     }
 
     private void carryOut(EngineEffect effect) {
-        switch (effect) {
+        switch (meaning(effect)) {
             case EngineEffect.Send(long _, Epoch _, NodeId node, Frame frame) -> {
                 if (frame instanceof Frame.TokenBatch(BatchHead head, List<Integer> tokens)) {
                     sent(head, tokens.size());
@@ -479,7 +477,7 @@ final class ServingWorld extends PlainSurroundings {
             }
             case EngineEffect.Tell(long request, RequestEvent event) -> hear(request, event);
             case EngineEffect.Draft(long _, Scheduler.Effect.Guess wish, int _, var _, var _) -> guessLater(wish);
-            case EngineEffect.KeepPrefix(EngineEffect.Prefix prefix, var _)
+            case KvMover.KeepPrefix(KvMover.Prefix prefix, var _)
             when keepsPrefixes ->
                 files.put(
                         Map.entry(prefix.scope(), prefix.prompt()),
@@ -487,15 +485,16 @@ final class ServingWorld extends PlainSurroundings {
                                 .map(machine -> machine.cache(
                                         prefix.session(), (prefix.prompt().size() - 1) / 16 * 16))
                                 .toList());
-            case EngineEffect.RestorePrefix(EngineEffect.Prefix prefix, int _, int _) -> {
+            case KvMover.Restore wish -> {
+                KvMover.Prefix prefix = wish.prefix();
                 List<List<Long>> file = files.getOrDefault(Map.entry(prefix.scope(), prefix.prompt()), List.of());
                 IntStream.range(0, file.size())
                         .forEach(slot -> machines[slot].restore(prefix.session(), file.get(slot)));
-                driver.feed(new EngineInput.Restored(
-                        NUMBER,
-                        prefix.session(),
-                        file.isEmpty() ? 0 : file.getFirst().size(),
-                        false));
+                driver.feed(mover(NUMBER)
+                        .restored(
+                                prefix.session(),
+                                file.isEmpty() ? 0 : file.getFirst().size(),
+                                false));
             }
             case EngineEffect.Slow _ -> slowStages++;
             case EngineEffect.Proven(Epoch of) -> {
@@ -537,11 +536,8 @@ final class ServingWorld extends PlainSurroundings {
         Set<Long> named = new HashSet<>();
         for (Slice slice : head.slices()) {
             assertTrue(named.add(slice.session()), "a sequence is twice in a micro-batch");
-            assertTrue(snapshotPages > 0 || slice.snapshots().isEmpty(), "older nodes know no snapshots");
-            assertTrue(guessMicros > 0 || slice.guesses() == 0, "older nodes know no guesses");
-            assertTrue(
-                    runsAhead || slice.unverified() == 0 && !slice.drafted().contains(Slice.HIDDEN),
-                    "older nodes do not run ahead");
+            assertTrue(snapshotPages > 0 || slice.snapshots().isEmpty(), "no stage keeps states");
+            assertTrue(guessMicros > 0 || slice.guesses() == 0, "the model has no draft block");
             shownDrafts += (int) slice.drafted().stream()
                     .filter(token -> token != Slice.HIDDEN)
                     .count();

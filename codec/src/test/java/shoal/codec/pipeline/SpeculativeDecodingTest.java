@@ -69,16 +69,8 @@ class SpeculativeDecodingTest {
     }
 
     @Test
-    void aStrangerWhoCannotTakeHiddenTokensGetsNoDraft() {
-        stages.traits = new StageTraits(List.of(), 256, false, false, true);
-        warmUp(2);
-        stages.submit(1, 4, 5);
-        assertEquals("4 1 1 1 1", stages.finish());
-    }
-
-    @Test
     void draftsRunAheadOnASlowLinkAtThePaceOfTheSlowestStage() {
-        stages.traits = new StageTraits(List.of(), 256, false, true, false);
+        stages.traits = new StageTraits(List.of(), 256, false, false, 0, Integer.MAX_VALUE);
         stages.linkMillis = 100;
         warmUp(2);
         stages.submit(1, 4, 900);
@@ -104,7 +96,7 @@ class SpeculativeDecodingTest {
 
     @Test
     void aWrongDraftIsOverwrittenAtOnceAndWhatRanAheadOfItCountsForNothing() {
-        stages.traits = new StageTraits(List.of(), 256, false, true, false);
+        stages.traits = new StageTraits(List.of(), 256, false, false, 0, Integer.MAX_VALUE);
         stages.linkMillis = 100;
         warmUp(2);
         stages.submit(1, 4, 900);

@@ -138,7 +138,8 @@ final class UpkeepWorld extends PlainSurroundings {
         private void come() {
             known = true;
             feed(new UpkeepInput.Came(member()));
-            driver.feed(new CoordinatorInput.Election(new Succession.Input.Reported(id, null)));
+            driver.feed(new CoordinatorInput.Election(
+                    new Succession.Input.Reported(id, new Frame.Lease(self().id(), 1, true, 0, 0))));
             if (leaving) {
                 feed(new UpkeepInput.WantsToLeave(id));
             }

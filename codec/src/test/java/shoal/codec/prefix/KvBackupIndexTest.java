@@ -1,7 +1,6 @@
 package shoal.codec.prefix;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
@@ -41,7 +40,7 @@ class KvBackupIndexTest {
 
     @BeforeEach
     void open() {
-        queue.open(true, 0);
+        queue.open();
         queue.grown(1, 0, 3072, 3072, 0);
     }
 
@@ -72,7 +71,7 @@ class KvBackupIndexTest {
 
     @Test
     void aNewSpareGetsOfFinishedSequencesOnlyWhatARunningOneShares() {
-        queue.open(true, 0);
+        queue.open();
         assertEquals(0, flow(LATER_NANOS));
         queue.grown(2, 1, 640, 650, LATER_NANOS);
         assertEquals(640, flow(LATER_NANOS));
@@ -89,13 +88,5 @@ class KvBackupIndexTest {
         shelf.stored(lost, 2048, 2048);
         assertEquals(1024, shelf.reach(lost, 0));
         assertEquals(0, shelf.reach(other, 0));
-    }
-
-    @Test
-    void anOlderSpareGetsNothingThatItWouldDrop() {
-        queue.open(false, 2048);
-        queue.grown(2, 1, 640, 650, 0);
-        assertEquals(640, flow(0));
-        assertFalse(shelf.isConnected(SOURCE));
     }
 }

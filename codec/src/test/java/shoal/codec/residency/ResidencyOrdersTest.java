@@ -68,13 +68,14 @@ class ResidencyOrdersTest {
     }
 
     private String runs(Runner.State state, Hash256 weights, boolean busy) {
-        return feed(new ResidencyInput.Ran(run, new Runner(state, weights, null, false, busy, List.of(), List.of())));
+        return feed(new ResidencyInput.Ran(
+                run, new Runner(state, weights, null, busy, ModelServingNodes.NONE, null, "", null)));
     }
 
     /** Machine b is a steward, with these models. */
     private String hear(String... files) {
         List<Load> plan = Stream.of(files)
-                .map(file -> new Load(file, "", file.hashCode(), id(1), false, false, List.of()))
+                .map(file -> new Load(file, "", file.hashCode(), id(1), false, false))
                 .toList();
         return feed(new ResidencyInput.Heard(id(1), new Report(9, ++serial, 9, 0, plan, Map.of(), Map.of(), Set.of())));
     }
@@ -130,16 +131,16 @@ class ResidencyOrdersTest {
         assertEquals("Admit(1, null)", ask(1, "m"));
         feed(new ResidencyInput.Ran(
                 run,
-                new Runner(Runner.State.LOADING, OLD, null, false, false, List.of(), List.of(), "b fetches", null)));
+                new Runner(Runner.State.LOADING, OLD, null, false, ModelServingNodes.NONE, null, "b fetches", null)));
         assertEquals("Wait(2, m is loading: b fetches)", ask(2, "m"));
         after(2);
         assertEquals(
-                new Demand(Map.of(id(0), 1), 2000, 2000, Demand.UNSAID, true),
+                new Demand(1, 2000, 2000, Demand.UNSAID),
                 residency.report(nowNanos).demands().get("m"));
     }
 
     @Test
-    void withoutAStewardOnlyModelsThatAnOlderCoordinatorMayServeAreTried() {
+    void withoutAStewardOnlyModelsThatARoleMayServeAreTried() {
         swarm(
                 List.of(1),
                 model("pinned", OLD, true),
@@ -149,7 +150,7 @@ class ResidencyOrdersTest {
         feed(new ResidencyInput.Answered(id(1)));
         assertEquals("Admit(1, null)", ask(1, "pinned"));
         assertEquals(
-                "Refuse(2, copy shares its weights with a model that stays loaded for a machine with an older Shoal. Update Shoal there)",
+                "Refuse(2, copy shares its weights with a model that stays loaded for a coordinator that runs from a profile. End that, or ask for the loaded model)",
                 ask(2, "copy"));
         ask(3, "kept");
         ask(4, "guest");
@@ -213,8 +214,7 @@ class ResidencyOrdersTest {
         feed(new ResidencyInput.Disk(id(2), disk, true));
         feed(new ResidencyInput.Disk(id(2), DiskReport.NONE, false));
         assertEquals(new SwarmPicture.Seen(SwarmPicture.Presence.ON, disk, true), seen(2));
-        feed(new ResidencyInput.Cards(
-                id(2), List.of(new CoordinatorCard(id(2), "m", null, Duty.SERVING, true, "", false))));
+        feed(new ResidencyInput.Cards(id(2), List.of(new CoordinatorCard(id(2), "m", null, Duty.SERVING, true, ""))));
         assertEquals(1, residency.picture(nowNanos).cards().size());
         hear();
         hear();

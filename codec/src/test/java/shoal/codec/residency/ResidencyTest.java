@@ -57,7 +57,9 @@ class ResidencyTest {
 
     private void becomes(String file, Runner.State state) {
         machine.feed(new ResidencyInput.Ran(
-                runs.get(file), new Runner(state, null, null, false, false, List.of(DESK), List.of(LAPTOP))));
+                runs.get(file),
+                new Runner(
+                        state, null, null, false, new ModelServingNodes(List.of(DESK), List.of(), 1), null, "", null)));
     }
 
     private static Loadable model(String name, long bytes) {
@@ -227,7 +229,8 @@ class ResidencyTest {
         outcome = Runner.State.STARTING;
         long first = ask("a");
         machine.feed(new ResidencyInput.Ran(
-                runs.get("a"), new Runner(Runner.State.STANDS_BY, null, LAPTOP, false, false, List.of(), List.of())));
+                runs.get("a"),
+                new Runner(Runner.State.STANDS_BY, null, LAPTOP, false, ModelServingNodes.NONE, null, "", null)));
         simulation.runFor(Duration.ofSeconds(2));
         assertEquals("a is loading", told.get(first));
 
@@ -256,12 +259,7 @@ class ResidencyTest {
         Report report = residency.report(simulation.nowNanos());
         ByteBuffer bytes = report.toFrame().report();
         assertEquals(report, Report.of(new Frame.Residency(bytes)));
-        int withoutCards = bytes.remaining() - 1;
-        int older = withoutCards - 1 - 3 * report.runners().size(); // It ends before what the coordinators say.
-        assertEquals(report, Report.of(new Frame.Residency(bytes.slice(0, withoutCards))));
-        assertEquals(report, Report.of(new Frame.Residency(bytes.slice(0, older))));
         IntStream.range(1, bytes.remaining())
-                .filter(length -> length != older && length != withoutCards)
                 .forEach(length -> assertThrows(
                         MalformedException.class, () -> Report.of(new Frame.Residency(bytes.slice(0, length)))));
     }
@@ -348,7 +346,16 @@ class ResidencyTest {
         has(model("a", 40));
         use("a");
         machine.feed(new ResidencyInput.Ran(
-                runs.get("a"), new Runner(lack, null, null, false, false, List.of(), List.of(DESK, DESK))));
+                runs.get("a"),
+                new Runner(
+                        lack,
+                        null,
+                        null,
+                        false,
+                        ModelServingNodes.NONE,
+                        new MachineShortage(List.of(DESK)),
+                        "",
+                        null)));
         assertEquals(Set.of(), loaded);
     }
 }

@@ -45,8 +45,7 @@ class RoutingTest {
                             FACTS,
                             duty,
                             duty.takesRequests() || words[2].endsWith("*"),
-                            words[0] + " says why",
-                            !words[0].equals("old"));
+                            words[0] + " says why");
                 })
                 .toList();
         List<SwarmModel> models = Stream.of("a", "b")
@@ -85,7 +84,6 @@ class RoutingTest {
     @CsvSource(delimiter = '|', textBlock = """
         here:a:RECOVERING desk:a:SERVING         | 0  | here
         here:a:STANDING_BY desk:a:SERVING        | 0  | job to desk
-        desk:a:SERVING old:a:NOT_READY           | 0  | request to desk
         here:a:STANDING_BY                       | 19 | wait
         here:a:STANDING_BY desk:a:TAKING_OVER*   | 0  | wait
         here:a:STANDING_BY desk:a:TAKING_OVER*   | 20 | desk says why
@@ -124,9 +122,8 @@ class RoutingTest {
                 null,
                 null,
                 false,
-                false,
-                List.of(),
-                List.of(),
+                ModelServingNodes.NONE,
+                null,
                 "",
                 clusterState("desk:a:SERVING", false).cards().getFirst().withGpuBytes(7));
         var report = new Report(1, 1, 1, 1, List.of(), Map.of(), Map.of("a", runner), Set.of());

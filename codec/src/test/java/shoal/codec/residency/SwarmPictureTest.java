@@ -56,7 +56,7 @@ class SwarmPictureTest {
     }
 
     private void run(int node, String file, Duty duty, ModelFacts facts) {
-        cards.add(new CoordinatorCard(id(node), file, facts, duty, duty != Duty.STANDING_BY, "", true));
+        cards.add(new CoordinatorCard(id(node), file, facts, duty, duty != Duty.STANDING_BY, ""));
     }
 
     private void load(String file, ModelState.Phase phase, String reason) {

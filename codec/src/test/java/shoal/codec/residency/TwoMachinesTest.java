@@ -75,7 +75,16 @@ class TwoMachinesTest {
             ResidencyEffect.Start task = running.get(file);
             NodeId leader = state == Runner.State.STANDS_BY ? desk.id : null;
             machine.feed(new ResidencyInput.Ran(
-                    task.run(), new Runner(state, null, leader, false, false, List.of(id), List.of(), why, null)));
+                    task.run(),
+                    new Runner(
+                            state,
+                            null,
+                            leader,
+                            false,
+                            new ModelServingNodes(List.of(id), List.of(), 1),
+                            null,
+                            why,
+                            null)));
         }
 
         long ask(String file) {
@@ -121,7 +130,8 @@ class TwoMachinesTest {
     }
 
     private static Runner ready(boolean isAlone, List<NodeId> nodes, NodeId... candidates) {
-        return new Runner(Runner.State.READY, null, null, isAlone, true, nodes, List.of(candidates));
+        return new Runner(
+                Runner.State.READY, null, null, true, new ModelServingNodes(nodes, List.of(), 1), null, "", null);
     }
 
     @Test
@@ -132,8 +142,7 @@ class TwoMachinesTest {
                 new ModelServingNodes(List.of(desk.id), List.of(laptop.id), 2),
                 new ModelServingNodes(List.of(desk.id, laptop.id, desk.id), List.of(), 1),
                 new ModelServingNodes(List.of(desk.id, laptop.id), List.of(), 3))) {
-            Runner leader = ready(false, nodes.toList());
-            assertEquals(nodes, ModelServingNodes.of(leader));
+            var leader = new Runner(Runner.State.READY, null, null, true, nodes, null, "", null);
             desk.machine.feed(new ResidencyInput.Ran(desk.running.get("a").run(), leader));
             pass(0.1);
             assertEquals(List.of(desk.id, laptop.id), laptop.states().getFirst().nodes());
@@ -150,37 +159,6 @@ class TwoMachinesTest {
         assertTrue(laptop.states().getFirst().nodes().contains(desk.id));
         laptop.says("a", Runner.State.READY, "");
         assertEquals(List.of(laptop.id), laptop.states().getFirst().nodes());
-    }
-
-    @Test
-    void anOlderLeadersCandidateStaysAStandby() {
-        have(model("a", 10));
-        desk.ask("a");
-        desk.ask("a");
-        desk.machine.feed(
-                new ResidencyInput.Ran(desk.running.get("a").run(), ready(false, List.of(desk.id), laptop.id)));
-        pass(60);
-        Report report = laptop.residency.report(simulation.nowNanos());
-        assertEquals(List.of(), report.plan().getFirst().replicas());
-        assertTrue(report.demands().get("a").resumable(), "which stops an older steward too");
-    }
-
-    @Test
-    void anOlderMachineThatServesAloneKeepsItsNodeUntilItHasEnded() {
-        have(model("a", 10));
-        var load = new Load("a", model("a", 10).edition(), 7, null, false, false, List.of(laptop.id));
-        Runner alone = ready(true, List.of(laptop.id));
-        desk.machine.feed(new ResidencyInput.Heard(
-                laptop.id, new Report(99, 1, 99, 50, List.of(load), Map.of(), Map.of("a", alone), Set.of())));
-        desk.machine.feed(new ResidencyInput.Acquire(1, "a", Demand.UNSAID));
-        assertEquals("admitted", told.get(1L));
-        assertEquals(
-                List.of(),
-                desk.residency.report(simulation.nowNanos()).plan().getFirst().replicas());
-        assertEquals(List.of(laptop.id), desk.states().getFirst().replicas());
-        assertEquals(Set.of(laptop.id), desk.steered.get("a").barred());
-        pass(5);
-        assertEquals(Set.of(), desk.steered.get("a").barred());
     }
 
     @Test

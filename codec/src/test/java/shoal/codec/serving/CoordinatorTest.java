@@ -96,7 +96,7 @@ class CoordinatorTest extends ScriptedNodes {
         serve();
         assertEquals("SERVING READY", state());
         assertEquals(
-                new CoordinatorCard(id(0), "m", ModelFacts.UNKNOWN, Duty.SERVING, true, "", true),
+                new CoordinatorCard(id(0), "m", ModelFacts.UNKNOWN, Duty.SERVING, true, ""),
                 coordinator.card(id(0), "m", ModelFacts.UNKNOWN, nowNanos));
         assertEquals(
                 "warming up until the first request, for 4 s at most (coordinator.warmUpSeconds); read 0-2",
@@ -328,10 +328,9 @@ class CoordinatorTest extends ScriptedNodes {
     void aStandbyTakesOverTheLeadersStagesAndDoesNotWarmThemUp() {
         begin(false);
         assertEquals("NOT_READY STARTING", state());
-        assertEquals("Follow(f)", feed(new CoordinatorInput.JournalFrame(id(5), true, new Frame.JournalOpened(3))));
+        assertEquals("Follow(f)", feed(new CoordinatorInput.JournalFrame(id(5), new Frame.JournalOpened(3))));
         feed(new CoordinatorInput.JournalFrame(
                 id(5),
-                true,
                 new Frame.JournalPlaced("cpu", pipeline(epoch, IntStream.of(0)).entries())));
         assertEquals("STANDING_BY STANDS_BY", state());
         assertEquals(

@@ -63,7 +63,7 @@ class EngineTest extends PlainSurroundings {
         return effects.stream()
                 .map(effect -> effect instanceof EngineEffect.Tell tell
                         ? tell.event()
-                        : effect instanceof EngineEffect.Send send ? send.frame() : effect)
+                        : effect instanceof EngineEffect.Send send ? send.frame() : meaning(effect))
                 .filter(kind::isInstance)
                 .map(kind::cast)
                 .toList();
@@ -191,16 +191,15 @@ class EngineTest extends PlainSurroundings {
         for (int id = 1; id <= 2; id++) {
             isHelped = id == 1;
             submit(id, 300);
-            all(EngineEffect.RestorePrefix.class)
-                    .forEach(wish ->
-                            feed(new EngineInput.Restored(NUMBER, wish.prefix().session(), 0, false)));
+            all(KvMover.Restore.class)
+                    .forEach(wish -> feed(mover(NUMBER).restored(wish.prefix().session(), 0, false)));
             while (engine.size() > 0) {
                 sample(1, answered++);
             }
             assertEquals(
                     !isHelped,
                     all(RequestEvent.Finished.class).getLast().provenance().exact());
-            assertEquals(isHelped ? 0 : 1, all(EngineEffect.KeepPrefix.class).size());
+            assertEquals(isHelped ? 0 : 1, all(KvMover.KeepPrefix.class).size());
         }
     }
 
@@ -293,10 +292,10 @@ class EngineTest extends PlainSurroundings {
         place(1);
 
         submit(1, KvTransferPlanner.LEAST_GAIN);
-        assertEquals(List.of(), all(EngineEffect.RestorePrefix.class));
+        assertEquals(List.of(), all(KvMover.Restore.class));
         feed(new EngineInput.Abort(1, ErrorCode.CANCELLED, "its client has gone"));
         submit(2, KvTransferPlanner.LEAST_GAIN + 1);
-        assertEquals(1, all(EngineEffect.RestorePrefix.class).size());
+        assertEquals(1, all(KvMover.Restore.class).size());
     }
 
     @Test

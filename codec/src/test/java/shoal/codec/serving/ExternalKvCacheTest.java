@@ -50,7 +50,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
                         1,
                         Sampling.GREEDY))));
         assertEquals(2 * 63 + 1, engine.scheduler().pagesUsed(), "their pages are reserved");
-        feed(new EngineInput.Restored(NUMBER, 1, 992, false));
+        feed(mover(NUMBER).restored(1, 992, false));
         assertEquals(2 * 992, engine.load().scheduler().reusedPositions());
     }
 
@@ -85,8 +85,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
         assertEquals("close a; close b; 1 Resumed; release [1]; restore at least 256", place(2));
         assertEquals(
                 "read 4000-4256",
-                feed(new EngineInput.Restored(
-                        NUMBER, last(EngineEffect.RestorePrefix.class).prefix().session(), 4000, true)));
+                feed(mover(NUMBER).restored(last(KvMover.Restore.class).prefix().session(), 4000, true)));
         assertEquals(
                 "1 PromptRead(4000, []); keep as by batch: any at [null]; 1 Token; 1 Finished LENGTH inexact",
                 backUntil("Finished"));

@@ -35,7 +35,7 @@ final class JournalReplicatorTest {
     }
 
     private static Frame.JournalBegun begun() {
-        return new Frame.JournalBegun("answer", "", "", List.of(1), 4, Sampling.GREEDY, List.of(), false);
+        return new Frame.JournalBegun("answer", "", "", List.of(1), 4, Sampling.GREEDY, List.of(), false, "NONE", "{}");
     }
 
     private static RequestState row(long id) {

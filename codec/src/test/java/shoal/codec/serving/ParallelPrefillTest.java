@@ -26,7 +26,7 @@ import shoal.codec.wire.Frame;
 class ParallelPrefillTest extends ScriptedNodes {
     private static final LayerRange ALL = new LayerRange(0, 7);
 
-    private EngineEffect.CopyPages answered;
+    private KvMover.CopyPages answered;
     private double linkRate = 100e6;
 
     @Override
@@ -52,15 +52,15 @@ class ParallelPrefillTest extends ScriptedNodes {
     }
 
     private String copied(String failure) {
-        answered = last(EngineEffect.CopyPages.class);
-        return feed(new EngineInput.PagesCopied(answered, Map.of(id(1), linkRate), failure));
+        answered = last(KvMover.CopyPages.class);
+        return feed(mover(NUMBER).copied(new KvMover.PagesCopied(answered, Map.of(id(1), linkRate), failure)));
     }
 
     /** The nodes do all that they are asked, copies first. Returns the replies up to the one with this text. */
     private String workUntil(String text) {
         var replies = new ArrayList<String>();
         do {
-            replies.add(last(EngineEffect.CopyPages.class) != answered ? copied("") : back());
+            replies.add(last(KvMover.CopyPages.class) != answered ? copied("") : back());
         } while (!replies.getLast().contains(text));
         replies.removeIf(String::isEmpty);
         return Brief.lines(replies);

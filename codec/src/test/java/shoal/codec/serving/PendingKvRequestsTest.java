@@ -4,10 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -19,14 +17,14 @@ import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.wire.Frame;
 
 /** Lookups of 30,000 tokens, which may be silent for a second and take a minute. The test is their network. */
-class PendingKvRequestsTest implements KvTransport {
+class PendingKvRequestsTest {
     private static final long MILLI = 1_000_000;
     private static final Frame FOUND = new PrefixMessage.Found("f16", List.of()).toFrame();
 
     private long nowNanos;
     private long asked;
-    private final Queue<Reply> replies = new ArrayDeque<>();
-    private final PendingKvRequests questions = new PendingKvRequests(this, new KvCacheDirectory(), () -> nowNanos);
+    private final PendingKvRequests questions =
+            new PendingKvRequests(1, this::carryOut, new KvCacheDirectory(), () -> nowNanos);
 
     /** When each question was given up. */
     private final Map<Long, Long> givenUpMillis = new TreeMap<>();
@@ -57,7 +55,7 @@ class PendingKvRequestsTest implements KvTransport {
                 IntStream.range(0, 3 * 64).mapToObj(query -> lookUp(query / 3)).toList();
         pass(5000);
         for (long each : all) {
-            replies.add(new Reply(each, FOUND));
+            questions.hear(each, FOUND);
             pass(100);
         }
         assertEquals(Map.of(), givenUpMillis);
@@ -68,7 +66,7 @@ class PendingKvRequestsTest implements KvTransport {
         long asleep = lookUp(0);
         long again = lookUp(0);
         for (int prompt = 0; prompt < 10; prompt++) {
-            replies.add(new Reply(lookUp(1), FOUND));
+            questions.hear(lookUp(1), FOUND);
             pass(300);
         }
         assertEquals(Map.of(asleep, 1000L, again, 1000L), givenUpMillis);
@@ -80,44 +78,17 @@ class PendingKvRequestsTest implements KvTransport {
         long flushing = lookUp(1);
         pass(250);
         for (int word = 0; word < 100; word++) {
-            replies.add(new Reply(flushing, new KvMessage.Working(0).toFrame()));
+            questions.hear(flushing, new KvMessage.Working(0).toFrame());
             pass(1300);
         }
         assertEquals(Map.of(asleep, 1060L, flushing, 60_000L), givenUpMillis);
     }
 
-    @Override
-    public long ask(NodeId node, Frame.Prefix question) {
-        return ++asked;
-    }
-
-    @Override
-    public void cancel(long question) {
-        givenUpMillis.put(question, nowNanos / MILLI);
-    }
-
-    @Override
-    public Queue<Reply> replies() {
-        return replies;
-    }
-
-    @Override
-    public List<NodeId> lenders() {
-        return List.of();
-    }
-
-    @Override
-    public boolean isRecent(NodeId node) {
-        return true;
-    }
-
-    @Override
-    public boolean keepsAnyLayers(NodeId node) {
-        return true;
-    }
-
-    @Override
-    public String cpuOrder() {
-        return "";
+    private void carryOut(EngineEffect effect) {
+        if (effect instanceof EngineEffect.CancelKv wish) {
+            givenUpMillis.put(wish.question(), nowNanos / MILLI);
+        } else {
+            asked = ((EngineEffect.AskKv) effect).question();
+        }
     }
 }

@@ -8,7 +8,6 @@ import static shoal.codec.wire.ActivationType.F16_SCALED;
 import static shoal.codec.wire.ActivationType.F32;
 
 import java.util.List;
-import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -25,12 +24,11 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Provenance;
 
 class PipelineTest {
-    private static final Set<ActivationType> ALL = Set.of(ActivationType.values());
 
     @Test
     void anotherNumberOfStagesKeepsAnAnswerExact() {
-        var one = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL)));
-        var two = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL), hop(1, ALL)));
+        var one = new Pipeline(Epoch.FIRST, List.of(hop(0)));
+        var two = new Pipeline(Epoch.FIRST, List.of(hop(0), hop(1)));
         assertEquals(arithmetic(one, List.of("cpu"), _ -> F32), arithmetic(two, List.of("cpu", "cpu"), _ -> F32));
         assertNotEquals(
                 arithmetic(two, List.of("cpu", "gpu"), _ -> F32), arithmetic(two, List.of("gpu", "cpu"), _ -> F32));
@@ -41,7 +39,7 @@ class PipelineTest {
 
     @Test
     void oneStageWhoseSumsDependOnTheBatchMakesAPipelineInexact() {
-        var two = new Pipeline(Epoch.FIRST, List.of(hop(0, ALL), hop(1, ALL)));
+        var two = new Pipeline(Epoch.FIRST, List.of(hop(0), hop(1)));
         assertTrue(
                 Provenance.of(arithmetic(two, List.of("cpu", "gpu"), _ -> F32)).exact());
         assertFalse(Provenance.of(arithmetic(two, List.of("cpu", Provenance.BY_BATCH + "gpu"), _ -> F32))
@@ -49,15 +47,14 @@ class PipelineTest {
     }
 
     @Test
-    void anOlderNodeSendsAndReceivesF32() {
-        var pipeline = new Pipeline(
-                Epoch.FIRST, List.of(hop(0, ALL), hop(1, ActivationType.BASELINE), hop(2, ALL), hop(3, ALL)));
+    void eachStageButTheLastSendsWhatIsWanted() {
+        var pipeline = new Pipeline(Epoch.FIRST, List.of(hop(0), hop(1), hop(2), hop(3)));
         assertEquals(
-                List.of(F32, F32, F16_SCALED, F32),
+                List.of(F16_SCALED, F16_SCALED, F16_SCALED, F32),
                 IntStream.range(0, 4)
                         .mapToObj(stage -> pipeline.sentBy(stage, _ -> F16_SCALED))
                         .toList());
-        assertEquals(List.of(5), pipeline.roundedAfter(_ -> F16_SCALED));
+        assertEquals(List.of(1, 3, 5), pipeline.roundedAfter(_ -> F16_SCALED));
         assertEquals(List.of(), pipeline.roundedAfter(_ -> F32));
     }
 
@@ -66,10 +63,10 @@ class PipelineTest {
                 .text();
     }
 
-    private static Pipeline.Hop hop(int stage, Set<ActivationType> known) {
+    private static Pipeline.Hop hop(int stage) {
         var layers = new LayerRange(2 * stage, 2 * stage + 1);
         var shard = new ModelManifest.Shard(stage, "shard.gguf", layers, Hash256.ZERO, new InfoHash(Hash256.ZERO), 1);
         var node = new Contact(new NodeId(Hash256.ZERO), List.of(new Endpoint("127.0.0.1", 9)));
-        return new Pipeline.Hop(shard, node, "native", known);
+        return new Pipeline.Hop(shard, node, "native");
     }
 }

@@ -2,9 +2,13 @@ package shoal.codec.serving;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntUnaryOperator;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -25,6 +29,8 @@ import shoal.codec.wire.Slice;
 
 /** What a test's engine or coordinator looks up, unless the test is about it. */
 public class PlainSurroundings extends SimSurroundings {
+    private final Map<Long, ScriptedKvMover> movers = new HashMap<>();
+
     private long ids = 1L << 40;
 
     public static NodeId id(int number) {
@@ -72,10 +78,9 @@ public class PlainSurroundings extends SimSurroundings {
                                 "cpu",
                                 0,
                                 Result.HeldCopies.NONE,
-                                context,
+                                context == 0 ? 1 << 24 : context,
                                 0,
-                                false,
-                                true))
+                                false))
                         .toList());
     }
 
@@ -132,5 +137,21 @@ public class PlainSurroundings extends SimSurroundings {
     @Override
     public boolean hasDraftModel() {
         return false;
+    }
+
+    @Override
+    public KvMover kvMover(long engine, EngineSettings settings, Consumer<EngineEffect> out, LongSupplier clock) {
+        return movers.compute(engine, (_, _) -> new ScriptedKvMover(engine, out, clock));
+    }
+
+    protected ScriptedKvMover mover(long engine) {
+        return movers.get(engine);
+    }
+
+    /** The wish that a question about KV pages stands for, and any other effect as it is. */
+    protected Object meaning(Object effect) {
+        return effect instanceof EngineEffect.AskKv question
+                ? mover(question.engine()).wishOf(question)
+                : effect;
     }
 }

@@ -19,6 +19,8 @@ import shoal.codec.pipeline.EmbeddingQueue;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.UpkeepEffect;
+import shoal.codec.prefix.KvTransferPlanner;
+import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
@@ -109,10 +111,9 @@ class ScriptedNodes extends PlainSurroundings {
                                 order,
                                 outrankedBy,
                                 Result.HeldCopies.NONE,
-                                0,
+                                pages * PageHashes.PAGE_POSITIONS,
                                 snapshotPages,
-                                false,
-                                true))
+                                false))
                         .toList()));
     }
 
@@ -148,8 +149,7 @@ class ScriptedNodes extends PlainSurroundings {
     }
 
     String restored(int positions) {
-        return feed(new EngineInput.Restored(
-                NUMBER, last(EngineEffect.RestorePrefix.class).prefix().session(), positions, false));
+        return feed(mover(NUMBER).restored(last(KvMover.Restore.class).prefix().session(), positions, false));
     }
 
     /** The oldest micro-batch comes back. */
@@ -192,6 +192,7 @@ class ScriptedNodes extends PlainSurroundings {
                 "Finished " + end.reason() + (end.provenance().exact() ? "" : " inexact");
             case RequestEvent.Failed _, RequestEvent.PromptRead _ -> effect;
             case RequestEvent _ -> effect.getClass().getSimpleName();
+            case EngineEffect.AskKv question -> take(meaning(question));
             case EngineEffect.Send send -> take(send.frame());
             case Frame.TokenBatch batch -> {
                 underWay.add(batch.head());
@@ -206,9 +207,9 @@ class ScriptedNodes extends PlainSurroundings {
                 yield "join " + wish.pipeline();
             }
             case EngineEffect.CloseStage wish -> "close " + Brief.of(wish.node());
-            case EngineEffect.RestorePrefix wish -> "restore at least " + wish.least();
-            case EngineEffect.KeepPrefix wish -> "keep as " + wish.prefix().order() + " at " + Brief.of(wish.mirrors());
-            case EngineEffect.CopyPages wish ->
+            case KvMover.Restore wish -> "restore at least " + (wish.awaited().held() + KvTransferPlanner.LEAST_GAIN);
+            case KvMover.KeepPrefix wish -> "keep as " + wish.prefix().order() + " at " + Brief.of(wish.mirrors());
+            case KvMover.CopyPages wish ->
                 (wish.goesToSections() ? "seed " : "collect ") + wish.from() + "-" + wish.to()
                         + (wish.snapshots().isEmpty() ? "" : " " + wish.snapshots());
             case EngineEffect.BeginAudit wish -> wish.redo() ? "audit again" : "audit";

@@ -16,7 +16,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
@@ -62,14 +61,12 @@ class StageFrameRouterTest {
                                 new InfoHash(Hash256.ZERO),
                                 1),
                         new Contact(nodes[stage], List.of(new Endpoint("127.0.0.1", 9))),
-                        "native",
-                        ActivationType.BASELINE))
+                        "native"))
                 .toList();
         return new StageFrameRouter(
                 7,
                 new Pipeline(Epoch.FIRST, hops),
                 node -> !node.equals(STRANGER),
-                true,
                 (stage, frame) -> sent.add(stage + " " + frame.type()));
     }
 

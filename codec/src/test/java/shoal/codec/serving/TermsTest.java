@@ -58,7 +58,10 @@ final class TermsTest {
                 ActivationType.F16,
                 64,
                 false,
-                new Command.Term(Hash256.sha256(model.getBytes()), term));
+                new Command.Term(Hash256.sha256(model.getBytes()), term),
+                Command.Senders.NONE,
+                false,
+                false);
     }
 
     @ParameterizedTest

@@ -55,6 +55,7 @@ class FrameTest {
             new Sampling.Mirostat(5, 0.1f),
             List.of(new Sampling.Bias(7, -1.5f), new Sampling.Bias(70_000, Float.NEGATIVE_INFINITY)),
             "root ::= \"a\"+",
+            null,
             5,
             -1);
 
@@ -214,7 +215,7 @@ class FrameTest {
                 new Frame.Redeem(buffer(10), "attic", 1L << 40, false, CONTACT.endpoints()),
                 new Frame.Admitted(buffer(200), new Frame.RosterNews(buffer(300), 1_800_000_000)),
                 new Frame.RosterNews(buffer(300), 0),
-                new Frame.Models(Hash256.sha256(new byte[1]), buffer(40), buffer(9)),
+                new Frame.Models(Hash256.sha256(new byte[1]), buffer(9)),
                 new Frame.Order("{}"),
                 new Frame.Residency(buffer(9)),
                 new Frame.Audit(buffer(9)),
@@ -255,7 +256,16 @@ class FrameTest {
                 new Frame.JournalOpened(70_000),
                 new Frame.JournalPlaced("lanes-16", List.of(new Frame.StageEntry(CONTACT.id(), new LayerRange(0, 7)))),
                 new Frame.JournalBegun(
-                        "cmpl-1", "{}", "127.0.0.1", List.of(1, 70_000), 48, FULL_SAMPLING, List.of("END"), true),
+                        "cmpl-1",
+                        "{}",
+                        "127.0.0.1",
+                        List.of(1, 70_000),
+                        48,
+                        FULL_SAMPLING,
+                        List.of("END"),
+                        true,
+                        "NONE",
+                        "{}"),
                 new Frame.JournalToken(
                         "cmpl-1", 521, -1.5f, List.of(new TokenLogprob(521, -0.5f)), new SamplingState(9)),
                 new Frame.JournalEnded("cmpl-1", true, Frame.StopReason.STOP),

@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.ModelConfig;
@@ -30,9 +29,8 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
         return new ContextMemory(Architectures.config(header), Architectures.layout(header), type);
     }
 
-    /** The same for any format. */
-    public static ContextMemory of(ModelLayout layout, CacheFormat format) {
-        return new ContextMemory(layout.config(), layout.in(format), format.type());
+    public static ContextMemory of(ModelLayout layout, CacheType type) {
+        return new ContextMemory(layout.config(), layout, type);
     }
 
     private long bytes(LayerRange layers, int positions) {
@@ -117,9 +115,7 @@ public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType ty
         stage.put("layers", List.of(layers.first(), layers.last()));
         stage.put("input_bytes_per_token", inputBytes(layers.first()));
         stage.put("weights_bytes", weightsBytes);
-        stage.put(
-                "cache_type",
-                CacheFormat.of(layout.cache(config.allLayers(), type)).label());
+        stage.put("cache_type", layout.cache(config.allLayers(), type).type().label());
         stage.put("cache_bytes_per_token", shape.bytesPerPosition());
         stage.put("snapshot_bytes", shape.snapshotBytes());
         stage.put("context_bytes", byContext(layers, chosen));

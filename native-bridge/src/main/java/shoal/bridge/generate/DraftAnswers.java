@@ -5,7 +5,6 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.model.sampling.TokenHistory;
-import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.Grammar;
 import shoal.bridge.model.text.grammar.GrammarMatcher;
@@ -25,7 +24,7 @@ public final class DraftAnswers {
 
     public DraftAnswers(Sampling sampling, Tokenizer tokenizer) {
         this.tokenizer = tokenizer;
-        String gbnf = ThinkingBudget.without(sampling.grammar());
+        String gbnf = sampling.grammar();
         grammar = gbnf.isEmpty() ? null : new GrammarMatcher(Grammar.parse(gbnf, tokenizer), tokenizer);
     }
 

@@ -84,7 +84,7 @@ public final class Perplexity {
         int count = 0;
         Estimate estimate = new Estimate(0, chunks, 0, Double.NaN, Double.NaN);
         var ownContext =
-                StageSettings.of(settings.kernels(), context, settings.cacheFormat()); // as LongRoPE minds its length
+                new StageSettings(settings.kernels(), context, settings.cacheType()); // as LongRoPE minds its length
         try (var chain = new StageChain(source, ownContext, pipeline);
                 Arena arena = Arena.ofShared()) {
             MemorySegment logits = arena.allocate((long) BATCH * config.vocabulary() * Float.BYTES, 64);

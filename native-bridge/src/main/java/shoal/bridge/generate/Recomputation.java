@@ -7,9 +7,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.SumOrder;
@@ -23,7 +23,6 @@ import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.sampling.SampledToken;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.sampling.TokenHistory;
-import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Choosing;
 import shoal.codec.audit.Claim;
@@ -33,6 +32,7 @@ import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ActivationCodec;
+import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
 /** Computes one sequence through one stage from position 0 on, to learn what that stage should have claimed. One thread at a time. */
@@ -56,11 +56,9 @@ public final class Recomputation implements AutoCloseable {
         final TokenHistory history;
         SamplingState state;
 
-        Chooser(Choosing how, Supplier<Tokenizer> tokenizer) {
+        Chooser(Choosing how, Function<Sampling, Sampler> samplers) {
             choice = how.summary();
-            sampler = how.sampling().needsVocabulary()
-                    ? Sampler.of(how.sampling(), tokenizer.get())
-                    : Sampler.of(how.sampling());
+            sampler = samplers.apply(how.sampling());
             looksBack = how.sampling().needsHistory();
             history = new TokenHistory(how.promptSize());
             how.history().forEach(history::add);
@@ -81,14 +79,15 @@ public final class Recomputation implements AutoCloseable {
      * @param stage from {@link #open}; it stays the caller's
      * @throws MalformedException unless there is a choosing for a last stage, and for no other
      */
-    public Recomputation(Stage stage, StageSetup setup, @Nullable Choosing choosing, Supplier<Tokenizer> tokenizer) {
+    public Recomputation(
+            Stage stage, StageSetup setup, @Nullable Choosing choosing, Function<Sampling, Sampler> samplers) {
         if (stage.isLast() == (choosing == null)) {
             throw new MalformedException("layers " + stage.range()
                     + (stage.isLast() ? " choose tokens, and it is not said how" : " choose no tokens"));
         }
         this.stage = stage;
         this.setup = setup;
-        chooser = choosing == null ? null : new Chooser(choosing, tokenizer);
+        chooser = choosing == null ? null : new Chooser(choosing, samplers);
         memory = stage.openSequence();
     }
 
@@ -110,7 +109,7 @@ public final class Recomputation implements AutoCloseable {
         return Architectures.open(
                 file,
                 setup.layers(),
-                StageSettings.of(kernels, setup.contextLength(), CacheFormat.of(setup.cache())),
+                new StageSettings(kernels, setup.contextLength(), CacheType.of(setup.cache())),
                 isCorrected(setup) ? Corrections.of(file.header()) : Corrections.NONE);
     }
 

@@ -198,6 +198,7 @@ public sealed interface CacheOp extends Op.Described {
      * Attention over {@link CachePart.Kind#ROWS}. A row begins with the keys of all KV heads.
      *
      * @param valuesAt the column of the first value; 0 in latent attention, where the key's beginning is the value
+     * @param relative null for scores without a bias by distance
      */
     record AttendRows(
             int part,
@@ -207,16 +208,34 @@ public sealed interface CacheOp extends Op.Described {
             int valuesAt,
             Op.Scores scores,
             @Nullable Blocks blocks,
+            @Nullable RelativeAttention relative,
             Slot out)
             implements CacheOp {
+        public AttendRows(
+                int part,
+                Slot queries,
+                int heads,
+                int kvHeads,
+                int valuesAt,
+                Op.Scores scores,
+                @Nullable Blocks blocks,
+                Slot out) {
+            this(part, queries, heads, kvHeads, valuesAt, scores, blocks, null, out);
+        }
+
         @Override
         public OpUse use() {
-            return OpUse.writes(out, queries, blocks == null ? null : blocks.selected());
+            return OpUse.writes(
+                    out,
+                    queries,
+                    blocks == null ? null : blocks.selected(),
+                    relative == null ? null : relative.states(),
+                    relative == null ? null : relative.sinks());
         }
 
         @Override
         public List<float @Nullable []> vectors() {
-            return Collections.singletonList(scores.sinks());
+            return Arrays.asList(scores.sinks(), relative == null ? null : relative.table());
         }
 
         @Override
@@ -231,6 +250,7 @@ public sealed interface CacheOp extends Op.Described {
                     blocks == null
                             ? null
                             : new Blocks(parts.applyAsInt(blocks.part()), blocks.ratio(), blocks.selected()),
+                    relative,
                     out);
         }
     }

@@ -69,8 +69,7 @@ public record CachePart(int layer, Kind kind, int heads, int size, int ratio, in
     /** Bytes that it takes of each block of its pool. Rows and states are padded to whole cache lines. */
     public long blockBytes(CacheType type) {
         return switch (kind) {
-            case KEYS_AND_VALUES ->
-                2L * PAGE * heads * CacheFormat.of(this, type).headBytes(size);
+            case KEYS_AND_VALUES -> 2L * PAGE * heads * type.headBytes(size);
             case ROWS -> Math.ceilDiv(Math.ceilDiv(PAGE, ratio) * rowBytes(type), 64) * 64;
             case STATE -> Math.ceilDiv((long) Float.BYTES * size, 64) * 64;
         };
@@ -100,17 +99,16 @@ public record CachePart(int layer, Kind kind, int heads, int size, int ratio, in
                 page.asSlice(((start + used) / ratio - start / ratio) * rowBytes(type))
                         .fill((byte) 0);
             } else if (used < PAGE) {
-                CacheFormat format = CacheFormat.of(this, type);
-                long headBytes = format.headBytes(size);
+                long headBytes = type.headBytes(size);
                 for (long head = 0; head < heads; head++) {
-                    clearHead(page, head * PAGE * headBytes, (heads + head) * PAGE * headBytes, used, format);
+                    clearHead(page, head * PAGE * headBytes, (heads + head) * PAGE * headBytes, used, type);
                 }
             }
         }
     }
 
     /** Keys lie in rows of a page's positions, one value each; in Q8_0 a row of scales stands before every 32 of levels. */
-    private void clearHead(MemorySegment page, long keys, long values, int used, CacheFormat type) {
+    private void clearHead(MemorySegment page, long keys, long values, int used, CacheType type) {
         switch (type) {
             case F32 -> clearRows(page, keys, size, Float.BYTES, used);
             case F16 -> clearRows(page, keys, size, Short.BYTES, used);

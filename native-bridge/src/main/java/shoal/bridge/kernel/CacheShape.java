@@ -30,6 +30,16 @@ public record CacheShape(int layers, int kvHeads, int headSize, CacheType type, 
                 throw new IllegalArgumentException("a KV cache of type q8_0 needs heads of whole blocks of "
                         + CacheType.BLOCK + " values, this model's have " + part.size() + "; choose f16 or f32");
             }
+            if (type == CacheType.INT8
+                    && part.kind() == CachePart.Kind.KEYS_AND_VALUES
+                    && !Int8Page.fits(part.size())) {
+                throw new IllegalArgumentException(
+                        "a KV cache of type int8 needs heads of whole blocks of " + CacheType.BLOCK + " values, up to "
+                                + Int8Page.LARGEST_HEAD + "; this model's have " + part.size() + "; choose f16 or f32");
+            }
+        }
+        if (type == CacheType.INT8 && parts.stream().noneMatch(part -> part.kind() == CachePart.Kind.KEYS_AND_VALUES)) {
+            type = CacheType.F16; // The bytes are the same, so the shapes must be equal too.
         }
     }
 
@@ -51,7 +61,7 @@ public record CacheShape(int layers, int kvHeads, int headSize, CacheType type, 
     }
 
     public CacheShape withType(CacheType other) {
-        return CacheFormat.of(other).applyTo(this);
+        return new CacheShape(layers, kvHeads, headSize, other, parts);
     }
 
     /** The shape of some of its layers. */

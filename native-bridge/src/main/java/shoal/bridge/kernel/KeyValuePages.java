@@ -83,7 +83,7 @@ public final class KeyValuePages {
                     "keys and values have a header of " + HEADER_BYTES + " bytes, there are " + sealed.byteSize());
         }
         require("magic number", word(sealed, 0), MAGIC);
-        require("cache type", word(sealed, 1), CacheFormat.of(expected).ordinal());
+        require("cache type", word(sealed, 1), expected.type().ordinal());
         require("layers", word(sealed, 2), expected.layers());
         require("KV heads", word(sealed, 3), expected.kvHeads());
         require("head size", word(sealed, 4), expected.headSize());
@@ -203,7 +203,7 @@ public final class KeyValuePages {
         }
         int[] header = {
             MAGIC,
-            CacheFormat.of(shape).ordinal(),
+            shape.type().ordinal(),
             shape.layers(),
             shape.kvHeads(),
             shape.headSize(),

@@ -41,9 +41,9 @@ public record StageProgram(
     }
 
     /** The same with keys and values kept in that format. @throws IllegalArgumentException if heads do not fit it */
-    public StageProgram withCacheFormat(CacheFormat format) {
+    public StageProgram withCacheType(CacheType type) {
         return new StageProgram(
-                slots, input, output, body, head, format.applyTo(cache), layerStarts, pictures, finalStates);
+                slots, input, output, body, head, cache.withType(type), layerStarts, pictures, finalStates);
     }
 
     /** Whether batches bring token ids; activations otherwise. */

@@ -3,8 +3,8 @@ package shoal.bridge.model;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Int8Page;
 
 /**
@@ -12,7 +12,7 @@ import shoal.bridge.kernel.Int8Page;
  *
  * @param named null for auto, which is int8 or F16 (docs/adr/0075)
  */
-public record CacheSetting(@Nullable CacheFormat named) {
+public record CacheSetting(@Nullable CacheType named) {
     public static final String DEFAULT = "auto";
     public static final CacheSetting AUTO = new CacheSetting(null);
 
@@ -22,7 +22,7 @@ public record CacheSetting(@Nullable CacheFormat named) {
     /** @throws IllegalArgumentException naming those that there are */
     public static CacheSetting of(String name) {
         try {
-            return name.equalsIgnoreCase(DEFAULT) ? AUTO : new CacheSetting(CacheFormat.of(name));
+            return name.equalsIgnoreCase(DEFAULT) ? AUTO : new CacheSetting(CacheType.of(name));
         } catch (IllegalArgumentException unknown) {
             throw new IllegalArgumentException(unknown.getMessage() + ", " + DEFAULT, unknown);
         }
@@ -51,12 +51,12 @@ public record CacheSetting(@Nullable CacheFormat named) {
     }
 
     /** @param int8 whether auto is to mean int8, if the model's heads fit */
-    public CacheFormat format(ModelLayout layout, boolean int8) {
+    public CacheType format(ModelLayout layout, boolean int8) {
         if (named == null) {
-            return int8 && fitsInt8(layout) ? CacheFormat.INT8 : CacheFormat.F16;
+            return int8 && fitsInt8(layout) ? CacheType.INT8 : CacheType.F16;
         }
         // Latent attention keeps its rows in F16, so its prefixes must have that name.
-        return named == CacheFormat.INT8 && keysAndValues(layout).isEmpty() ? CacheFormat.F16 : named;
+        return named == CacheType.INT8 && keysAndValues(layout).isEmpty() ? CacheType.F16 : named;
     }
 
     public String label() {
@@ -64,16 +64,16 @@ public record CacheSetting(@Nullable CacheFormat named) {
     }
 
     /** The format where auto does not mean int8. */
-    public CacheFormat withoutChoice() {
-        return Objects.requireNonNullElse(named, CacheFormat.F16);
+    public CacheType withoutChoice() {
+        return Objects.requireNonNullElse(named, CacheType.F16);
     }
 
     public boolean allowsInt8() {
-        return named == null || named == CacheFormat.INT8;
+        return named == null || named == CacheType.INT8;
     }
 
     /** Whether it rules devices out. Auto does not, and means F16 on them. */
     public boolean needsProcessor() {
-        return named == CacheFormat.INT8;
+        return named == CacheType.INT8;
     }
 }

@@ -7,7 +7,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.stream.IntStream;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -92,14 +91,6 @@ public record ModelLayout(
                 keptBy(range).stream()
                         .map(each -> each.part().inLayer(Math.max(0, each.part().layer() - range.first())))
                         .toList());
-    }
-
-    /** The layout whose {@link #cache}, given the format's type, has that format. */
-    public ModelLayout in(CacheFormat format) {
-        List<Kept> parts = kept.stream()
-                .map(each -> new Kept(each.name(), format.applyTo(each.part()), each.readers()))
-                .toList();
-        return new ModelLayout(config, carried, parts, pictureWidth, hasDraftBlock);
     }
 
     /** As {@link #cache}, with the draft block counted in a last stage. */

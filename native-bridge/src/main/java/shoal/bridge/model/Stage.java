@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.NoNumberException;
 import shoal.bridge.kernel.PausedBatch;
@@ -38,7 +38,7 @@ public final class Stage implements AutoCloseable {
     private final int inputWidth;
     private final int rowWidth;
     private final Extras extras;
-    private final CacheFormat cacheFormat;
+    private final CacheType cacheType;
     private final Arithmetic arithmetic;
     private final StageHelpers helpers = new StageHelpers();
     private volatile int layersHere;
@@ -71,7 +71,7 @@ public final class Stage implements AutoCloseable {
             Extras extras,
             Arithmetic arithmetic) {
         this.arithmetic = arithmetic;
-        cacheFormat = CacheFormat.of(arithmetic.cache());
+        cacheType = CacheType.of(arithmetic.cache());
         this.layout = layout;
         this.extras = extras;
         inputWidth = layout.rowWidth(range.first());
@@ -146,8 +146,8 @@ public final class Stage implements AutoCloseable {
     }
 
     /** That of the model's KV cache, also where these layers keep no keys and values. */
-    public CacheFormat cacheFormat() {
-        return cacheFormat;
+    public CacheType cacheType() {
+        return cacheType;
     }
 
     /** What decides its bits. */

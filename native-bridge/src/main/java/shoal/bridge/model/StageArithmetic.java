@@ -1,6 +1,6 @@
 package shoal.bridge.model;
 
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SumOrder;
@@ -28,7 +28,7 @@ public final class StageArithmetic {
             LayerRange layers,
             Gguf header,
             int contextLength,
-            CacheFormat cache,
+            CacheType cache,
             Corrections corrections) {
         Arithmetic own = of(kernels);
         String split = compiled.placement().isEmpty() ? "" : layers + compiled.placement();

@@ -1,6 +1,5 @@
 package shoal.bridge.model;
 
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Bounds;
@@ -16,6 +15,10 @@ import shoal.codec.base.Bounds;
 public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType) {
     public StageSettings {
         Bounds.requireRange("maxContext", maxContext, 1, Integer.MAX_VALUE);
+        if (cacheType == CacheType.INT8 && !CacheType.allowInt8(kernels)) {
+            throw new IllegalArgumentException("a KV cache of type int8 needs the CPU, and " + kernels.name()
+                    + " is a device; leave one of the two settings out");
+        }
     }
 
     /** Keys and values in F32. */
@@ -26,27 +29,5 @@ public record StageSettings(Kernels kernels, int maxContext, CacheType cacheType
     /** As much context as the model has, keys and values in F32. */
     public static StageSettings of(Kernels kernels) {
         return new StageSettings(kernels, ModelConfig.MAX_CONTEXT, CacheType.F32);
-    }
-
-    /** With any format. */
-    public static StageSettings of(Kernels kernels, int maxContext, CacheFormat format) {
-        if (format != CacheFormat.INT8) {
-            return new StageSettings(kernels, maxContext, format.type());
-        }
-        if (!CacheFormat.allowInt8(kernels)) {
-            throw new IllegalArgumentException("a KV cache of type int8 needs the CPU, and " + kernels.name()
-                    + " is a device; leave one of the two settings out");
-        }
-        return new StageSettings(new KernelsWithInt8Cache(kernels), maxContext, format.type());
-    }
-
-    @Override
-    public Kernels kernels() {
-        return kernels instanceof KernelsWithInt8Cache(Kernels marked) ? marked : kernels;
-    }
-
-    /** How keys and values are kept. */
-    public CacheFormat cacheFormat() {
-        return kernels instanceof KernelsWithInt8Cache ? CacheFormat.INT8 : CacheFormat.of(cacheType);
     }
 }

@@ -3,7 +3,6 @@ package shoal.bridge.prefix;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -21,18 +20,18 @@ final class KvCacheTypeConversion {
     private KvCacheTypeConversion() {}
 
     /** Fills the target with as many blocks of a part as the source has. @throws MalformedException if a value overflows */
-    static void convert(CachePart part, CacheFormat from, MemorySegment source, CacheFormat to, MemorySegment target) {
-        boolean sameRows = part.kind() == CachePart.Kind.ROWS && part.rowBytes(from.type()) == part.rowBytes(to.type());
+    static void convert(CachePart part, CacheType from, MemorySegment source, CacheType to, MemorySegment target) {
+        boolean sameRows = part.kind() == CachePart.Kind.ROWS && part.rowBytes(from) == part.rowBytes(to);
         if (from == to || sameRows || part.kind() == CachePart.Kind.STATE) {
             target.copyFrom(source);
             return;
         }
-        long pages = source.byteSize() / from.blockBytes(part);
+        long pages = source.byteSize() / part.blockBytes(from);
         if (part.kind() == CachePart.Kind.ROWS) {
             var values = new float[Math.ceilDiv(PAGE, part.ratio()) * part.size()];
             for (long page = 0; page < pages; page++) {
-                readPlain(source.asSlice(page * from.blockBytes(part)), from, values);
-                writePlain(values, to, target.asSlice(page * to.blockBytes(part)));
+                readPlain(source.asSlice(page * part.blockBytes(from)), from, values);
+                writePlain(values, to, target.asSlice(page * part.blockBytes(to)));
             }
             return;
         }
@@ -85,15 +84,14 @@ final class KvCacheTypeConversion {
         }
     }
 
-    private static void readPlain(MemorySegment in, CacheFormat type, float[] values) {
+    private static void readPlain(MemorySegment in, CacheType type, float[] values) {
         for (int i = 0; i < values.length; i++) {
-            values[i] =
-                    type == CacheFormat.F32 ? in.getAtIndex(FLOAT, i) : Float.float16ToFloat(in.getAtIndex(HALF, i));
+            values[i] = type == CacheType.F32 ? in.getAtIndex(FLOAT, i) : Float.float16ToFloat(in.getAtIndex(HALF, i));
         }
     }
 
-    private static void writePlain(float[] values, CacheFormat type, MemorySegment out) {
-        if (type == CacheFormat.F32) {
+    private static void writePlain(float[] values, CacheType type, MemorySegment out) {
+        if (type == CacheType.F32) {
             MemorySegment.copy(values, 0, out, FLOAT, 0, values.length);
             return;
         }
@@ -102,10 +100,10 @@ final class KvCacheTypeConversion {
         }
     }
 
-    private static short narrow(float value, CacheFormat type) {
+    private static short narrow(float value, CacheType type) {
         short half = Float.floatToFloat16(value);
         if ((half & 0x7c00) == 0x7c00) {
-            throw new MalformedException(type.type().overflowMessage());
+            throw new MalformedException(type.overflowMessage());
         }
         return half;
     }
@@ -135,7 +133,7 @@ final class KvCacheTypeConversion {
                 for (int i = lane; i < BLOCK * lanes; i += lanes) {
                     max = Math.max(max, Math.abs(values[first + i]));
                 }
-                out.set(HALF, start + (long) Short.BYTES * lane, narrow(max / 127f, CacheFormat.Q8_0));
+                out.set(HALF, start + (long) Short.BYTES * lane, narrow(max / 127f, CacheType.Q8_0));
                 float factor = max == 0 ? 0 : 127f / max;
                 for (int i = lane; i < BLOCK * lanes; i += lanes) {
                     out.set(ValueLayout.JAVA_BYTE, start + (long) Short.BYTES * lanes + i, (byte)

@@ -9,9 +9,9 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.host.HostSequence;
@@ -70,14 +70,14 @@ public final class PrefillReader implements AutoCloseable {
     }
 
     /** Where blocks go, and in which type. */
-    private record Outlet(CacheFormat type, Consumer<PrefillMessage.Block> blocks) {}
+    private record Outlet(CacheType type, Consumer<PrefillMessage.Block> blocks) {}
 
     /**
      * @param blocks may block, or throw to end the prefill; a block's bytes are valid during the call
      * @throws IllegalArgumentException if the model's heads do not fit that format
      */
-    public void read(int[] tokens, CacheFormat type, Consumer<PrefillMessage.Block> blocks) {
-        memories.forEach(memory -> type.applyTo(memory.shape()));
+    public void read(int[] tokens, CacheType type, Consumer<PrefillMessage.Block> blocks) {
+        memories.forEach(memory -> memory.shape().withType(type));
         var outlet = new Outlet(type, blocks);
 
         for (int first = 0; first < tokens.length; first += PrefillMessage.CHUNK) {
@@ -174,11 +174,9 @@ public final class PrefillReader implements AutoCloseable {
                         .sum();
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment bytes = own;
-            if (outlet.type() != CacheFormat.of(shape)) {
-                bytes = arena.allocate(own.byteSize()
-                        / what.blockBytes(shape.type())
-                        * outlet.type().blockBytes(what));
-                KvCacheTypeConversion.convert(what, CacheFormat.of(shape), own, outlet.type(), bytes);
+            if (outlet.type() != shape.type()) {
+                bytes = arena.allocate(own.byteSize() / what.blockBytes(shape.type()) * what.blockBytes(outlet.type()));
+                KvCacheTypeConversion.convert(what, shape.type(), own, outlet.type(), bytes);
             }
             for (long at = 0; at < bytes.byteSize(); at += PrefillMessage.MAX_BLOCK_BYTES) {
                 MemorySegment some = bytes.asSlice(at, Math.min(PrefillMessage.MAX_BLOCK_BYTES, bytes.byteSize() - at));

@@ -3,9 +3,9 @@ package shoal.bridge.prefix;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.MalformedException;
@@ -23,8 +23,8 @@ public final class PrefillReceiver {
     private PrefillReceiver() {}
 
     /** Bytes that travel for so many tokens. @throws IllegalArgumentException if the model's heads do not fit that format */
-    public static long bytes(CacheShape shape, CacheFormat type, int tokens) {
-        CacheShape sent = type.applyTo(shape);
+    public static long bytes(CacheShape shape, CacheType type, int tokens) {
+        CacheShape sent = shape.withType(type);
         return Math.ceilDiv(tokens, CacheShape.PAGE_POSITIONS) * sent.pageBytes() + sent.snapshotBytes();
     }
 
@@ -33,7 +33,7 @@ public final class PrefillReceiver {
      *
      * @throws MalformedException if a block is not the one that is due
      */
-    public static void receive(SequenceMemory memory, int tokens, CacheFormat type, Blocks blocks) throws IOException {
+    public static void receive(SequenceMemory memory, int tokens, CacheType type, Blocks blocks) throws IOException {
         CacheShape shape = memory.shape();
         try (Arena arena = Arena.ofConfined()) {
             var runs = new KvStagingBuffer(shape, PrefillMessage.CHUNK, arena);
@@ -56,12 +56,12 @@ public final class PrefillReceiver {
     }
 
     private static void fill(
-            MemorySegment target, CacheShape shape, int part, int first, int end, CacheFormat type, Blocks blocks)
+            MemorySegment target, CacheShape shape, int part, int first, int end, CacheType type, Blocks blocks)
             throws IOException {
         CachePart what = shape.part(part);
-        long size = target.byteSize() / what.blockBytes(shape.type()) * type.blockBytes(what);
+        long size = target.byteSize() / what.blockBytes(shape.type()) * what.blockBytes(type);
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment sent = type == CacheFormat.of(shape) ? target : arena.allocate(size);
+            MemorySegment sent = type == shape.type() ? target : arena.allocate(size);
             for (long at = 0; at < size; ) {
                 PrefillMessage.Block block = blocks.next(end);
                 if (block.part() != part
@@ -76,8 +76,8 @@ public final class PrefillReceiver {
                 sent.asSlice(at).copyFrom(MemorySegment.ofBuffer(block.bytes()));
                 at += block.bytes().remaining();
             }
-            if (type != CacheFormat.of(shape)) {
-                KvCacheTypeConversion.convert(what, type, sent, CacheFormat.of(shape), target);
+            if (type != shape.type()) {
+                KvCacheTypeConversion.convert(what, type, sent, shape.type(), target);
             }
         }
     }

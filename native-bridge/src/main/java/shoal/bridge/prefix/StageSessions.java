@@ -4,7 +4,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.SequenceMemory;
 
-/** The sequences of one stage of a pipeline. Its methods block. The last three have defaults only so that older implementations compile. */
+/** The sequences of one stage of a pipeline. Its methods block.  */
 public interface StageSessions {
     SharedStage shared();
 
@@ -19,17 +19,11 @@ public interface StageSessions {
     void adopt(long session, SequenceMemory memory);
 
     /** Shows a session's memory to a reader, in the stage's turn. @throws IllegalStateException if the session is gone */
-    default void read(long session, Consumer<SequenceMemory> reader) {
-        throw new UnsupportedOperationException("this stage hands out no pages");
-    }
+    void read(long session, Consumer<SequenceMemory> reader);
 
     /** Lets a writer append to a session from this position on. @throws IllegalStateException if the session is elsewhere */
-    default void append(long session, int from, Consumer<SequenceMemory> writer) {
-        throw new UnsupportedOperationException("this stage takes no pages");
-    }
+    void append(long session, int from, Consumer<SequenceMemory> writer);
 
     /** Whether it only prefills prompts, so that it may compute within another stage's pages. */
-    default boolean isSection() {
-        return false;
-    }
+    boolean isSection();
 }

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.bridge.SharedData;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -36,12 +36,12 @@ class ForkTest {
     private static final int STEPS = 60;
 
     @ParameterizedTest
-    @EnumSource(CacheFormat.class)
+    @EnumSource(CacheType.class)
     @Tag("kernels")
-    void forksAreAsIfAlone(CacheFormat type) throws IOException {
+    void forksAreAsIfAlone(CacheType type) throws IOException {
         KernelSettings settings = new KernelSettings(null, 2);
         try (Kernels kernels = KernelChoice.of(settings).provider().open(settings)) {
-            checkForks(StageSettings.of(kernels, 4096, type), STEPS);
+            checkForks(new StageSettings(kernels, 4096, type), STEPS);
         }
     }
 

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.SharedData;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -88,24 +88,24 @@ class InvarianceTest {
     }
 
     @ParameterizedTest
-    @EnumSource(CacheFormat.class)
+    @EnumSource(CacheType.class)
     @Tag("deep")
-    void cutsChangeNothingWithAnyCache(CacheFormat type) throws IOException {
+    void cutsChangeNothingWithAnyCache(CacheType type) throws IOException {
         try (ModelFile model = model("stories-q4_0.gguf");
                 Kernels scalar = open("scalar", 1)) {
             float[] expected = logits(model, settings(scalar, type), 1, 1000);
             assertArrayEquals(expected, logits(model, settings(kernels, type), 1, 1000));
             assertArrayEquals(expected, logits(model, settings(kernels, type), 3, 5));
-            if (type != CacheFormat.F32) {
+            if (type != CacheType.F32) {
                 assertFalse(
-                        Arrays.equals(expected, logits(model, settings(kernels, CacheFormat.F32), 1, 1000)),
+                        Arrays.equals(expected, logits(model, settings(kernels, CacheType.F32), 1, 1000)),
                         "rounded keys and values show");
             }
         }
     }
 
-    private static StageSettings settings(Kernels kernels, CacheFormat type) {
-        return StageSettings.of(kernels, 512, type);
+    private static StageSettings settings(Kernels kernels, CacheType type) {
+        return new StageSettings(kernels, 512, type);
     }
 
     @ParameterizedTest
@@ -217,7 +217,7 @@ class InvarianceTest {
             }
             long parts = 0;
             for (LayerRange part : List.of(new LayerRange(0, 2), new LayerRange(3, 3), new LayerRange(4, 7))) {
-                parts += Architectures.memory(model.header(), part, CacheFormat.F32)
+                parts += Architectures.memory(model.header(), part, CacheType.F32)
                         .weightsBytes();
             }
             long all = model.header().tensors().stream()
@@ -226,11 +226,11 @@ class InvarianceTest {
             assertEquals(all, parts, "each tensor of an untied model is needed once");
             assertEquals(
                     all,
-                    Architectures.memory(model.header(), new LayerRange(0, 7), CacheFormat.F32)
+                    Architectures.memory(model.header(), new LayerRange(0, 7), CacheType.F32)
                             .weightsBytes());
             assertEquals(
                     2 * 4 * 4 * 32 * 3,
-                    Architectures.memory(model.header(), new LayerRange(2, 4), CacheFormat.F32)
+                    Architectures.memory(model.header(), new LayerRange(2, 4), CacheType.F32)
                             .cacheBytesPerToken());
         }
     }

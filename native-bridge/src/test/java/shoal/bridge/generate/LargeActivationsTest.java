@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -102,12 +102,12 @@ class LargeActivationsTest {
         try (var model = withOutliers();
                 Kernels oracle = kernels("scalar");
                 Kernels kernels = kernels(name)) {
-            float[] expected = firstLayer(model, oracle, CacheFormat.F32);
-            for (CacheFormat cache : CacheFormat.values()) {
-                if (cache == CacheFormat.INT8 && !CacheFormat.allowInt8(kernels)) {
+            float[] expected = firstLayer(model, oracle, CacheType.F32);
+            for (CacheType cache : CacheType.values()) {
+                if (cache == CacheType.INT8 && !CacheType.allowInt8(kernels)) {
                     continue;
                 }
-                double allowed = cache == CacheFormat.Q8_0 || cache == CacheFormat.INT8 ? 0.03 : 0.003;
+                double allowed = cache == CacheType.Q8_0 || cache == CacheType.INT8 ? 0.03 : 0.003;
                 assertEquals(0, error(expected, firstLayer(model, kernels, cache)), allowed, cache.name());
             }
         }
@@ -115,10 +115,10 @@ class LargeActivationsTest {
 
     @ParameterizedTest
     @EnumSource
-    void aStandbyCopyContinuesWithTheSameBits(CacheFormat cache) throws Exception {
+    void aStandbyCopyContinuesWithTheSameBits(CacheType cache) throws Exception {
         try (var model = withOutliers();
                 Kernels cpu = kernels("cpu");
-                Stage stage = Architectures.open(model, new LayerRange(0, 2), StageSettings.of(cpu, CONTEXT, cache));
+                Stage stage = Architectures.open(model, new LayerRange(0, 2), new StageSettings(cpu, CONTEXT, cache));
                 SequenceMemory original = stage.openSequence();
                 SequenceMemory standby = stage.openSequence();
                 Arena arena = Arena.ofShared()) {
@@ -143,7 +143,7 @@ class LargeActivationsTest {
                     model.header().tensors().stream()
                             .filter(tensor -> tensor.name().equals(norm))
                             .forEach(tensor -> multiply(model.tensor(tensor), 0x1p26f));
-                    for (CacheFormat cache : List.of(CacheFormat.F16, CacheFormat.Q8_0)) {
+                    for (CacheType cache : List.of(CacheType.F16, CacheType.Q8_0)) {
                         assertNames(
                                 "compute.cache=f32",
                                 assertThrows(
@@ -153,9 +153,7 @@ class LargeActivationsTest {
                     }
                     assertEquals(
                             0,
-                            error(
-                                    firstLayer(model, oracle, CacheFormat.F32),
-                                    firstLayer(model, kernels, CacheFormat.F32)),
+                            error(firstLayer(model, oracle, CacheType.F32), firstLayer(model, kernels, CacheType.F32)),
                             0.03,
                             norm);
                 }
@@ -202,8 +200,8 @@ class LargeActivationsTest {
     }
 
     /** Returns the first layer's output without the outlier channel, which would hide every error. */
-    private static float[] firstLayer(RandomSource model, Kernels kernels, CacheFormat cache) {
-        try (Stage stage = Architectures.open(model, new LayerRange(0, 0), StageSettings.of(kernels, CONTEXT, cache));
+    private static float[] firstLayer(RandomSource model, Kernels kernels, CacheType cache) {
+        try (Stage stage = Architectures.open(model, new LayerRange(0, 0), new StageSettings(kernels, CONTEXT, cache));
                 SequenceMemory sequence = stage.openSequence()) {
             float[] rows = append(stage, sequence);
             for (int i = OUTLIER; i < rows.length; i += WIDTH) {

@@ -145,7 +145,7 @@ class EmulatedAgreementTest {
             cases.elements(activations(size, 1, random), activations(size, 1, random));
         }
         try (var kernels = new HostKernels("scalar", cases, 1)) {
-            for (CacheFormat type : CacheFormat.values()) {
+            for (CacheType type : CacheType.values()) {
                 for (int headSize : new int[] {32, 96}) {
                     for (Op.Scores scores : KernelAgreementTest.SCORES) {
                         KernelAgreementTest.attention(kernels, headSize, type, scores, 37);
@@ -153,7 +153,7 @@ class EmulatedAgreementTest {
                 }
             }
             // Whole runs, two segments, and a window that begins in the middle of both.
-            KernelAgreementTest.attention(kernels, 1, 1, 64, CacheFormat.INT8, new Op.Scores(0.05f, 150, 0, null), 530);
+            KernelAgreementTest.attention(kernels, 1, 1, 64, CacheType.INT8, new Op.Scores(0.05f, 150, 0, null), 530);
         }
         return cases;
     }

@@ -71,8 +71,8 @@ class Int8AttentionTest {
     @ParameterizedTest(name = "{0}")
     @MethodSource("inputs")
     void isCloseToFloats(String name, Op.Scores rule, double allowed, float[] rows) {
-        float[] exact = attend("cpu", 1, CacheFormat.F32, rule, rows, TOKENS);
-        float[] found = attend("cpu", 1, CacheFormat.INT8, rule, rows, TOKENS);
+        float[] exact = attend("cpu", 1, CacheType.F32, rule, rows, TOKENS);
+        float[] found = attend("cpu", 1, CacheType.INT8, rule, rows, TOKENS);
         double error = 0;
         double all = 0;
         for (int i = exact.length / 2; i < exact.length; i++) {
@@ -85,12 +85,12 @@ class Int8AttentionTest {
     @ParameterizedTest(name = "{0}")
     @MethodSource("inputs")
     void neitherKernelsNorChunksNorThreadsChangeABit(String name, Op.Scores rule, double allowed, float[] rows) {
-        float[] oracle = attend("scalar", 1, CacheFormat.INT8, rule, rows, TOKENS);
+        float[] oracle = attend("scalar", 1, CacheType.INT8, rule, rows, TOKENS);
         for (int chunk : new int[] {1, 7, 555}) {
             for (String kernels : new String[] {"cpu", "vector"}) {
                 assertArrayEquals(
                         oracle,
-                        attend(kernels, 3, CacheFormat.INT8, rule, rows, chunk),
+                        attend(kernels, 3, CacheType.INT8, rule, rows, chunk),
                         name + ", " + kernels + ", chunks of " + chunk);
             }
         }
@@ -100,15 +100,15 @@ class Int8AttentionTest {
     @CsvSource({"cpu, 64", "cpu, 128", "vector, 64", "vector, 128", "scalar, 64", "scalar, 128"})
     void whatIsNoNumberShowsOnlyFromItsPositionOn(String kernels, int column) {
         float[] rows = Arrays.copyOf(rows((x, _, _) -> x), 100 * WIDTH);
-        float[] expected = attend(kernels, 1, CacheFormat.INT8, PLAIN, rows, 100);
+        float[] expected = attend(kernels, 1, CacheType.INT8, PLAIN, rows, 100);
         Arrays.fill(expected, 70 * SIZE, expected.length, Float.NaN);
         rows[70 * WIDTH + column] = Float.NaN;
-        assertArrayEquals(expected, attend(kernels, 1, CacheFormat.INT8, PLAIN, rows, 100));
+        assertArrayEquals(expected, attend(kernels, 1, CacheType.INT8, PLAIN, rows, 100));
     }
 
     @Test
     void aPageKeepsNothingOfItsFormerOwner() {
-        var shape = CacheFormat.INT8.applyTo(new CacheShape(1, 1, SIZE));
+        var shape = new CacheShape(1, 1, SIZE, CacheType.INT8);
         float[] rows = rows((x, _, _) -> x);
         var pages = new byte[2][(int) shape.pageBytes()];
         Arrays.fill(pages[1], (byte) -1);
@@ -141,7 +141,7 @@ class Int8AttentionTest {
     }
 
     private static float[] attend(
-            String provider, int threads, CacheFormat cache, Op.Scores rule, float[] rows, int chunk) {
+            String provider, int threads, CacheType cache, Op.Scores rule, float[] rows, int chunk) {
         var program = new StageProgram.Builder();
         Slot in = program.slot("in", WIDTH);
         Slot out = program.slot("out", SIZE);
@@ -156,8 +156,7 @@ class Int8AttentionTest {
         var result = new float[tokens * SIZE];
         try (Kernels kernels =
                         KernelChoice.open(new KernelSettings(provider, threads)).kernels();
-                CompiledStage stage =
-                        kernels.compile(program.build(in, out, cache.applyTo(new CacheShape(1, 1, SIZE))));
+                CompiledStage stage = kernels.compile(program.build(in, out, new CacheShape(1, 1, SIZE, cache)));
                 SequenceMemory sequence = stage.openSequence(tokens)) {
             for (int at = 0; at < tokens; at += chunk) {
                 stage.run(new StageBatch(

@@ -56,7 +56,7 @@ class KernelAgreementTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 4, 8, 15, 16, 17, 24, 32, 48, 64, 80, 128})
     void attendsAsTheOracle(int headSize) {
-        for (CacheFormat type : CacheFormat.values()) {
+        for (CacheType type : CacheType.values()) {
             if (!takes(type, headSize)) {
                 continue;
             }
@@ -176,7 +176,7 @@ class KernelAgreementTest {
         for (int headSize : new int[] {4, 15, 32, 80}) {
             out.println("> norms " + norms(provider, headSize).hashCode());
             for (Op.Scores scores : SCORES) {
-                for (CacheFormat type : CacheFormat.values()) {
+                for (CacheType type : CacheType.values()) {
                     if (takes(type, headSize)) {
                         out.println("> attention " + headSize + " " + type + " "
                                 + attention(provider, 1, headSize, type, scores).hashCode());
@@ -436,29 +436,23 @@ class KernelAgreementTest {
             new Op.Scores(0.37f, 0, 0, new float[] {-1, 0, 2, 3, 9, 0.5f}));
 
     private static List<Float> attention(
-            String provider, int threads, int headSize, CacheFormat cacheType, Op.Scores scores) {
+            String provider, int threads, int headSize, CacheType cacheType, Op.Scores scores) {
         try (Kernels kernels = kernels(provider, threads)) {
             return attention(kernels, headSize, cacheType, scores, 45);
         }
     }
 
-    static boolean takes(CacheFormat type, int headSize) {
-        return type == CacheFormat.F32 || type == CacheFormat.F16 || headSize % CacheType.BLOCK == 0;
+    static boolean takes(CacheType type, int headSize) {
+        return type == CacheType.F32 || type == CacheType.F16 || headSize % CacheType.BLOCK == 0;
     }
 
     /** So many tokens, and then one more, through six heads over three KV heads. */
-    static List<Float> attention(Kernels kernels, int headSize, CacheFormat cacheType, Op.Scores scores, int tokens) {
+    static List<Float> attention(Kernels kernels, int headSize, CacheType cacheType, Op.Scores scores, int tokens) {
         return attention(kernels, 6, 3, headSize, cacheType, scores, tokens);
     }
 
     static List<Float> attention(
-            Kernels kernels,
-            int heads,
-            int kvHeads,
-            int headSize,
-            CacheFormat cacheType,
-            Op.Scores scores,
-            int tokens) {
+            Kernels kernels, int heads, int kvHeads, int headSize, CacheType cacheType, Op.Scores scores, int tokens) {
         Random random = new Random(SEED + headSize);
         StageProgram.Builder program = new StageProgram.Builder();
         Slot queries = program.slot("queries", heads * headSize);
@@ -478,7 +472,7 @@ class KernelAgreementTest {
             float[] x = randomFloats((tokens + 1) * width, random);
             float[] result = new float[x.length];
             try (CompiledStage stage = kernels.compile(
-                            program.build(queries, out, cacheType.applyTo(new CacheShape(2, kvHeads, headSize))));
+                            program.build(queries, out, new CacheShape(2, kvHeads, headSize, cacheType)));
                     SequenceMemory sequence = stage.openSequence(tokens + 1)) {
                 run(stage, sequence, 0, tokens, MemorySegment.ofArray(x), MemorySegment.ofArray(result));
                 long last = (long) tokens * width * Float.BYTES;

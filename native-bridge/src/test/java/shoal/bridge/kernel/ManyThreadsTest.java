@@ -27,7 +27,7 @@ class ManyThreadsTest {
         "deepseek32-tiny, F16",
         "qwen35moe-tiny, INT8"
     })
-    void anyNumberOfThreadsGivesTheBitsOfOne(String like, CacheFormat cache) {
+    void anyNumberOfThreadsGivesTheBitsOfOne(String like, CacheType cache) {
         try (var model = new RandomSource(Recipe.of(like), FileType.F16, 1)) {
             float[][] expected = logits(model, cache, 1);
             for (int threads : new int[] {3, 16}) {
@@ -36,13 +36,13 @@ class ManyThreadsTest {
         }
     }
 
-    private static float[][] logits(RandomSource model, CacheFormat cache, int threads) {
+    private static float[][] logits(RandomSource model, CacheType cache, int threads) {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, threads))
                         .kernels();
                 Stage stage = Architectures.open(
                         model,
                         Architectures.config(model.header()).allLayers(),
-                        StageSettings.of(kernels, 2048, cache));
+                        new StageSettings(kernels, 2048, cache));
                 SequenceMemory sequence = stage.openSequence()) {
             return IntStream.of(900, 185, 1, 5, 1, 17)
                     .mapToObj(tokens -> {

@@ -171,7 +171,7 @@ class NativeAgreementTest {
                 Kernels kernels = new HostKernels("native", operations(level), 2);
                 Kernels inParts = new HostKernels("native", operations(level, 1), 1)) {
             for (int headSize : new int[] {8, 16, 48, 64, 96, 128}) {
-                for (CacheFormat type : CacheFormat.values()) {
+                for (CacheType type : CacheType.values()) {
                     if (!KernelAgreementTest.takes(type, headSize)) {
                         continue;
                     }
@@ -204,12 +204,12 @@ class NativeAgreementTest {
                 for (int window : new int[] {0, 3, 70}) {
                     var scores = new Op.Scores(0.05f, window, 0, null);
                     var expected =
-                            KernelAgreementTest.attention(oracle, heads[0], heads[1], 64, CacheFormat.F16, scores, 139);
+                            KernelAgreementTest.attention(oracle, heads[0], heads[1], 64, CacheType.F16, scores, 139);
                     for (Kernels kernels : List.of(two, three)) {
                         assertEquals(
                                 expected,
                                 KernelAgreementTest.attention(
-                                        kernels, heads[0], heads[1], 64, CacheFormat.F16, scores, 139),
+                                        kernels, heads[0], heads[1], 64, CacheType.F16, scores, 139),
                                 Arrays.toString(heads) + " heads, window " + window);
                     }
                 }

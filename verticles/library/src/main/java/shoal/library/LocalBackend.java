@@ -6,7 +6,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.ReentrantLock;
 import shoal.bridge.generate.HeaderCheck;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -45,10 +45,10 @@ abstract sealed class LocalBackend implements Backend permits LocalChat, LocalEm
             HeaderCheck.requireWhole(file.header());
             Tokenizer tokenizer = Tokenizers.of(file.header());
             kernels = KernelChoice.open(wanted).kernels();
-            CacheFormat format = cache.format(
+            CacheType format = cache.format(
                     Architectures.layout(file.header()),
-                    CacheFormat.allowInt8(kernels) && Architectures.prefersInt8(file.header()));
-            var parts = new Parts(file, tokenizer, StageSettings.of(kernels, contextLength, format), parallel);
+                    CacheType.allowInt8(kernels) && Architectures.prefersInt8(file.header()));
+            var parts = new Parts(file, tokenizer, new StageSettings(kernels, contextLength, format), parallel);
             backend = pooling == null ? new LocalChat(parts, conversations) : new LocalEmbeddings(parts, pooling);
             return backend;
         } catch (IOException | MalformedException unusable) {

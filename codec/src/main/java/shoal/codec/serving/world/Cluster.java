@@ -384,7 +384,7 @@ public final class Cluster {
     }
 
     boolean mayReplicate(SimHost host) {
-        return sharesPrefill && !host.spec.older() && !host.spec.stranger();
+        return sharesPrefill && !host.spec.stranger();
     }
 
     boolean isHelped(SimHost host) {

@@ -28,11 +28,17 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
 
     /**
      * @param layers how many it has memory for; 0 if it runs no node
-     * @param older whether its node knows no leases and no running ahead
+     * @param isRole whether its node runs from a profile, and so has no clients and loads no models on demand
      * @param order the text of its arithmetic
      */
     record Host(
-            String name, int layers, boolean coordinates, boolean older, boolean stranger, boolean lies, String order) {
+            String name,
+            int layers,
+            boolean coordinates,
+            boolean isRole,
+            boolean stranger,
+            boolean lies,
+            String order) {
         static final String USUAL_ORDER = "cpu";
 
         /** Hosts that differ have these in turn. */
@@ -49,7 +55,7 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
 
         @Override
         public String toString() {
-            return name + " (" + layers + " layers" + (coordinates ? ", coordinates" : "") + (older ? ", older" : "")
+            return name + " (" + layers + " layers" + (coordinates ? ", coordinates" : "") + (isRole ? ", role" : "")
                     + (stranger ? ", stranger" : "") + (lies ? ", lies" : "")
                     + (order.equals(USUAL_ORDER) ? "" : ", " + order) + ")";
         }
@@ -67,7 +73,7 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
         EXPERTS,
         IMAGES,
         PRIVATE_LAYERS,
-        OLDER_PEERS,
+        ROLES,
         OTHER_ORDERS
     }
 
@@ -157,18 +163,18 @@ record Scenario(List<Host> hosts, Set<Trait> traits, int mostDelayMicros, List<F
         return new Scenario(hosts, random.nextInt(4) == 0 ? Set.of(Trait.DRAFTS) : Set.of(), 5_000, faults, sizes);
     }
 
-    /** The first two hosts can hold the model between them, and are trusted, honest and of today's version. */
+    /** The first two hosts can hold the model between them, and are trusted, honest and whole machines. */
     private static List<Host> hosts(RandomGenerator random, Set<Trait> traits) {
         var hosts = new ArrayList<Host>();
         for (String name : NAMES.subList(0, random.nextInt(2, 6))) {
             boolean mayBeOdd = hosts.size() >= 2;
-            boolean older = mayBeOdd && traits.contains(Trait.OLDER_PEERS) && random.nextBoolean();
+            boolean isRole = mayBeOdd && traits.contains(Trait.ROLES) && random.nextBoolean();
             boolean stranger = mayBeOdd && traits.contains(Trait.PRIVATE_LAYERS) && random.nextBoolean();
             hosts.add(new Host(
                     name,
                     random.nextInt(mayBeOdd ? 0 : LAYERS / 2, LAYERS + 1),
-                    hosts.size() < 2 || !older && !stranger && random.nextInt(3) > 0,
-                    older,
+                    hosts.size() < 2 || !isRole && !stranger && random.nextInt(3) > 0,
+                    isRole,
                     stranger,
                     hosts.size() == 2 && traits.contains(Trait.HELD_AUDITS) && random.nextBoolean(),
                     traits.contains(Trait.OTHER_ORDERS) && random.nextInt(3) == 0

@@ -115,9 +115,9 @@ final class SimAnswer {
         owner = process.drive(new AnswerOwner<>(), new Input.Tick<>(), this::carryOut);
     }
 
-    /** Whether the machine has a door. An older one forwards bytes, and owns no answer. */
+    /** Whether the machine has a door.  */
     static boolean mayAsk(SimHost door) {
-        return door.process().runs() && !door.spec.older() && !door.spec.stranger();
+        return door.process().runs() && !door.spec.isRole() && !door.spec.stranger();
     }
 
     private int imageAt(int position) {
@@ -333,7 +333,8 @@ final class SimAnswer {
         void begin() {
             SimCoordinator coordinator = at.coordinator();
             Frame.JournalBegun begun = resumable
-                    ? new Frame.JournalBegun(name, "{}", "", prompt, maxTokens, sampling, List.of(), false)
+                    ? new Frame.JournalBegun(
+                            name, "{}", "", prompt, maxTokens, sampling, List.of(), false, "NONE", "{}")
                     : null;
             stream.onClose(
                     () -> coordinator.feed(new EngineInput.Abort(id, ErrorCode.CANCELLED, "its client has gone")));

@@ -91,7 +91,7 @@ final class SimBackups {
                     open(to);
                 }
             }));
-            queue.open(!host.spec.older() && !to.spec.older(), positions(SHELF_BYTES, stage.layers));
+            queue.open();
             look();
         }
 

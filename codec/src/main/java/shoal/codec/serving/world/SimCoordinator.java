@@ -33,7 +33,6 @@ import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.EngineSettings;
-import shoal.codec.serving.KvTransport;
 import shoal.codec.serving.LayerHolders;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
@@ -64,7 +63,10 @@ final class SimCoordinator extends SimSurroundings {
 
     private boolean hasEnded;
 
+    private final SimKvNetwork kvNetwork;
+
     SimCoordinator(SimHost host, SimModel model) {
+        kvNetwork = new SimKvNetwork(host, this);
         this.model = model;
         this.host = host;
         cluster = host.cluster;
@@ -180,6 +182,8 @@ final class SimCoordinator extends SimSurroundings {
                 listener.accept(event);
             }
             case EngineEffect.Join wish -> join(wish);
+            case EngineEffect.AskKv wish -> kvNetwork.ask(wish);
+            case EngineEffect.CancelKv wish -> kvNetwork.cancel(wish);
             case EngineEffect.CloseStage(NodeId id, Command.ExecuteTask task) ->
                 stream(cluster.host(id))
                         .send(far -> model.node(cluster.host(id)).execute(task, far));
@@ -327,12 +331,15 @@ final class SimCoordinator extends SimSurroundings {
 
     @Override
     public boolean sharesPages(NodeId node) {
-        return !cluster.host(node).spec.older();
+        return true;
     }
 
     @Override
-    public KvTransport openKvNetwork() {
-        return new SimKvNetwork(host, this);
+    public List<NodeId> lenders() {
+        return cluster.hosts.stream()
+                .map(node -> node.id)
+                .filter(node -> nodes.knows(node) && trusts(node))
+                .toList();
     }
 
     @Override

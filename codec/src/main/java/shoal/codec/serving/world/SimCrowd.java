@@ -6,7 +6,7 @@ import shoal.codec.serving.RequestQueue;
 
 /**
  * Many clients that ask one machine at once, shortly before a fault. Most leave while they wait. On even seeds they pass the real
- * {@link RequestQueue}. On odd ones all go straight on, as they do from a machine of 0.5, or from many machines.
+ * {@link RequestQueue}. On odd ones all go straight on, as they do  from many machines.
  */
 final class SimCrowd {
     static final int SEQUENCES = 4;

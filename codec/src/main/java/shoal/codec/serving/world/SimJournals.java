@@ -109,7 +109,7 @@ final class SimJournals implements SimHeartbeat.Listener {
             }
             watched.computeIfAbsent(leader, _ -> new SimHeartbeat(model, host, leader, Liveness.Bounds.PATIENT, this));
         }
-        coordinator.feed(new CoordinatorInput.JournalFrame(leader.id, true, frame));
+        coordinator.feed(new CoordinatorInput.JournalFrame(leader.id, frame));
     }
 
     void follow(SimHost leader) {

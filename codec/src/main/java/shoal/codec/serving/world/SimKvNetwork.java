@@ -1,53 +1,30 @@
 package shoal.codec.serving.world;
 
-import java.util.ArrayDeque;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
-import java.util.Queue;
-import shoal.codec.base.NodeId;
 import shoal.codec.prefix.KvMessage;
+import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
-import shoal.codec.serving.KvTransport;
 import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 
 /** Carries an engine's questions about KV pages to the simulated nodes, in their wire form. */
-final class SimKvNetwork implements KvTransport {
+final class SimKvNetwork {
+    private record Question(long engine, long number) {}
+
     private final SimHost host;
     private final SimCoordinator coordinator;
-    private final Map<Long, End> streams = new HashMap<>();
-    private final Queue<KvTransport.Reply> replies = new ArrayDeque<>();
-    private long questions;
+    private final Map<Question, End> streams = new HashMap<>();
 
     SimKvNetwork(SimHost host, SimCoordinator coordinator) {
         this.host = host;
         this.coordinator = coordinator;
     }
 
-    @Override
-    public List<NodeId> lenders() {
-        return host.cluster.hosts.stream()
-                .map(node -> node.id)
-                .filter(node -> coordinator.nodes.knows(node) && coordinator.trusts(node))
-                .toList();
-    }
-
-    @Override
-    public boolean isRecent(NodeId node) {
-        return !host.cluster.host(node).spec.older();
-    }
-
-    @Override
-    public String cpuOrder() {
-        return Scenario.Host.USUAL_ORDER;
-    }
-
-    @Override
-    public long ask(NodeId id, Frame.Prefix question) {
-        long number = ++questions;
-        SimHost node = host.cluster.host(id);
+    void ask(EngineEffect.AskKv wish) {
+        var number = new Question(wish.engine(), wish.question());
+        SimHost node = host.cluster.host(wish.node());
         End stream = coordinator
                 .model
                 .open(host, node)
@@ -57,32 +34,23 @@ final class SimKvNetwork implements KvTransport {
                 .model
                 .node(node)
                 .kv
-                .serve(question, new SimKvNode.Asker(far, frame -> far.send(_ -> hear(number, frame)))));
-        return number;
+                .serve(wish.frame(), new SimKvNode.Asker(far, frame -> far.send(_ -> hear(number, frame)))));
     }
 
-    private void hear(long number, Frame frame) {
+    private void hear(Question number, Frame frame) {
         if (!KvMessage.isIn(frame)) {
             cancel(number);
         }
-        replies.add(new KvTransport.Reply(number, frame));
-        coordinator.feed(new EngineInput.Tick());
+        coordinator.feed(new EngineInput.KvReply(number.engine, number.number, frame));
     }
 
-    @Override
-    public void cancel(long question) {
+    void cancel(EngineEffect.CancelKv wish) {
+        cancel(new Question(wish.engine(), wish.question()));
+    }
+
+    private void cancel(Question question) {
         if (streams.remove(question) instanceof End stream) {
             stream.close();
         }
-    }
-
-    @Override
-    public Queue<KvTransport.Reply> replies() {
-        return replies;
-    }
-
-    @Override
-    public boolean keepsAnyLayers(NodeId node) {
-        return true;
     }
 }

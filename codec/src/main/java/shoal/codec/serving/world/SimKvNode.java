@@ -70,7 +70,6 @@ final class SimKvNode {
 
     void serve(Frame frame, Asker asker) {
         if (KvMessage.isIn(frame)) {
-            Violation.unless(!host.spec.older(), "an older node is sent a message that it does not know");
             serve(KvMessage.of(frame), asker);
         } else if (PageMessage.isIn(frame)) {
             serve(PageMessage.of(frame), asker);
@@ -336,9 +335,7 @@ final class SimKvNode {
             if (!flows.test(step)) {
                 asker.tell.accept(new Frame.Refused(ErrorCode.LOST, "a loan has ended"));
             } else if (seconds > step) {
-                if (!host.spec.older()) {
-                    asker.tell.accept(new KvMessage.Working((int) (seconds - step)).toFrame());
-                }
+                asker.tell.accept(new KvMessage.Working((int) (seconds - step)).toFrame());
                 work(seconds - step, asker, flows, then);
             } else {
                 then.run();

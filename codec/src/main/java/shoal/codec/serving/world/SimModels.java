@@ -62,7 +62,7 @@ final class SimModels {
         isOn = random.nextInt(4) == 0 && !cluster.sizes.isReal() && !cluster.scenario.isOffice();
         List<SimDimensions.Hardware> memories = cluster.hosts.stream()
                 .map(host ->
-                        new SimDimensions.Hardware(host.spec.older() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
+                        new SimDimensions.Hardware(host.spec.isRole() || host.spec.stranger() ? 0 : MEMORY, 0, 0, 0))
                 .toList();
         int nodes =
                 (int) memories.stream().filter(each -> each.memoryBytes() > 0).count();
@@ -100,11 +100,11 @@ final class SimModels {
     }
 
     Stream<SimHost> takingPart() {
-        return cluster.hosts.stream().filter(host -> !host.spec.older());
+        return cluster.hosts.stream().filter(host -> !host.spec.isRole());
     }
 
     void start(SimHost host) {
-        if ((isOn || cluster.scenario.isOffice()) && !host.spec.older()) {
+        if ((isOn || cluster.scenario.isOffice()) && !host.spec.isRole()) {
             var machine = new SimResidency(this, host, disks.computeIfAbsent(host, _ -> new SimDisk.Stored()));
             machines.put(host, machine);
             machine.start();

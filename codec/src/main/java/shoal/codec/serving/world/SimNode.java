@@ -268,8 +268,7 @@ final class SimNode {
                 new Result.HeldCopies(held, 1),
                 Math.min(positions, task.contextLength()),
                 0,
-                false,
-                !host.spec.older());
+                false);
     }
 
     /** @param why for the stages' coordinators; null to tell them nothing */
@@ -364,8 +363,8 @@ final class SimNode {
                 cluster.worked();
                 stage.model.error = host.spec.lies() || cluster.isHelped(host) ? 1 : host.spec.error();
                 stage.model.take(frame, micros, out -> pass(stage, out), out -> tell(stage, out));
-                if (host.spec.older() || host.spec.stranger()) {
-                    cluster.reach(host.spec.older() ? Scenario.Trait.OLDER_PEERS : Scenario.Trait.PRIVATE_LAYERS);
+                if (host.spec.isRole() || host.spec.stranger()) {
+                    cluster.reach(host.spec.isRole() ? Scenario.Trait.ROLES : Scenario.Trait.PRIVATE_LAYERS);
                 }
                 if (tokens > 0 && cluster.scenario.has(Scenario.Trait.EXPERTS)) {
                     cluster.reach(Scenario.Trait.EXPERTS);

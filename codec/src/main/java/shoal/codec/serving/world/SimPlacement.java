@@ -182,9 +182,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
             SimNode asked = model.node(node);
             asked.epoch = own.compareTo(asked.epoch) > 0 ? own : asked.epoch;
             Epoch newest = asked.epoch;
-            Frame.Lease lease = node.spec.older()
-                    ? null
-                    : asked.leases.answer(host.id, ask, node.process().nowNanos());
+            Frame.Lease lease = asked.leases.answer(host.id, ask, node.process().nowNanos());
             return () -> {
                 if (!leavesAlone(node) && !isLost(node)) {
                     coordinator.feed(new CoordinatorInput.Election(new Succession.Input.Reported(node.id, lease)));

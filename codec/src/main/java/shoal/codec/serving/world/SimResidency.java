@@ -87,18 +87,11 @@ final class SimResidency {
         beat();
     }
 
-    /** A coordinator's duty also changes with time alone, and an older one is polled. */
+    /** A coordinator's duty also changes with time alone. */
     private void beat() {
         List.copyOf(coordinators.keySet()).forEach(this::tellOf);
         dropUnusedLayers();
         reasons.check(state.waits(), process.nowNanos());
-        for (SimHost older : host.cluster.hosts) {
-            if (older.spec.older() && older.spec.coordinates()) {
-                boolean answers = older.process().runs() && host.cluster.streams.reaches(host, older);
-                driver.accept(new ResidencyInput.Cards(
-                        older.id, answers ? List.of(card(older.coordinator(), older)) : List.of()));
-            }
-        }
         process.after(1000, this::beat);
     }
 
@@ -109,24 +102,19 @@ final class SimResidency {
 
     void tellOf(SimCoordinator own) {
         if (coordinators.get(own) instanceof Started(ResidencyEffect.Start task, Runner told)) {
-            List<NodeId> nodes =
-                    own.state.ready() instanceof Pipeline pipeline && own.state.engine() instanceof Engine engine
-                            ? new ModelServingNodes(
-                                            List.copyOf(pipeline.nodes()),
-                                            List.copyOf(engine.replicaNodes()),
-                                            engine.pipelines())
-                                    .toList()
-                            : List.of();
+            ModelServingNodes nodes = own.state.ready() instanceof Pipeline pipeline
+                            && own.state.engine() instanceof Engine engine
+                    ? new ModelServingNodes(
+                            List.copyOf(pipeline.nodes()), List.copyOf(engine.replicaNodes()), engine.pipelines())
+                    : ModelServingNodes.NONE;
             Runner.State load = own.state.loadState(own.nodes::fitsAlone, own.nodes.hasMet());
             var now = new Runner(
                     load,
                     null,
                     own.state.succession().leader(),
-                    false,
                     own.state.requestCount() > 0,
                     nodes,
-                    MachineShortage.toList(
-                            host.id,
+                    MachineShortage.of(
                             load,
                             own.state.reconciler().waitsForNodes(),
                             own.state.reconciler().workingNodes()),

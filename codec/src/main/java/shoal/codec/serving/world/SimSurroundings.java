@@ -28,8 +28,7 @@ public abstract class SimSurroundings implements Surroundings {
                                         new InfoHash(Hash256.ZERO),
                                         1),
                                 contacts.apply(route.nodes().get(stage)),
-                                "simulated",
-                                ActivationType.BASELINE))
+                                "simulated"))
                         .toList());
     }
 
@@ -46,5 +45,15 @@ public abstract class SimSurroundings implements Surroundings {
     @Override
     public String text(List<Integer> tokens) {
         return "";
+    }
+
+    @Override
+    public List<NodeId> lenders() {
+        return List.of();
+    }
+
+    @Override
+    public String cpuOrder() {
+        return Scenario.Host.USUAL_ORDER;
     }
 }

@@ -17,6 +17,7 @@ import shoal.codec.models.Pulls;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.serving.CoordinatorEffect;
 import shoal.codec.serving.EngineEffect;
+import shoal.codec.serving.KvMover;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.sim.SeedSource;
 
@@ -35,7 +36,7 @@ class ClusterSimTest {
 
     /** Only a driver without a KV network gets these. */
     private static final Set<Class<?>> WITHOUT_KV_NETWORK =
-            Set.of(EngineEffect.RestorePrefix.class, EngineEffect.KeepPrefix.class, EngineEffect.CopyPages.class);
+            Set.of(KvMover.Restore.class, KvMover.KeepPrefix.class, KvMover.CopyPages.class);
 
     @Test
     void aSeedTellsOneStory() {

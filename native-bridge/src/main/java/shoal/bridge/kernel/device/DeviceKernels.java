@@ -6,6 +6,7 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import shoal.bridge.kernel.CacheOp;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceMemory;
@@ -91,7 +92,7 @@ public final class DeviceKernels implements Kernels {
                 .anyMatch(op -> op instanceof ProductOp.Mixture each && each.limit() instanceof ExpertLimit.SoftCap)) {
             return "soft caps in experts";
         }
-        if (program.body().stream().anyMatch(op -> RelativeAttention.of(op) != null)) {
+        if (program.body().stream().anyMatch(op -> op instanceof CacheOp.AttendRows rows && rows.relative() != null)) {
             return RelativeAttention.NAME;
         }
         return program.needsWholeTexts() ? "the operations of encoders" : "";

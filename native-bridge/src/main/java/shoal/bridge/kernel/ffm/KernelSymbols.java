@@ -12,7 +12,7 @@ import java.lang.invoke.MethodHandle;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.kernel.ActivationScale;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -175,7 +175,7 @@ final class KernelSymbols {
         }
     }
 
-    long attendBytes(CacheFormat cache, int size, int queries, int positions) {
+    long attendBytes(CacheType cache, int size, int queries, int positions) {
         try {
             return (long) attendBytes.invokeExact(cache.ordinal(), size, queries, positions);
         } catch (Throwable failure) {

@@ -3,7 +3,7 @@ package shoal.bridge.kernel.ffm;
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import java.util.List;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -64,7 +64,7 @@ final class NativeAttention {
             starts[i + 1] = starts[i] + Math.ceilDiv(bytes(blocks.get(i), pages(blocks.get(i))), 64) * 64;
         }
         MemorySegment shared = scores.get().room(starts[blocks.size()]);
-        List<Phase> phases = type(blocks.getFirst()) == CacheFormat.INT8
+        List<Phase> phases = type(blocks.getFirst()) == CacheType.INT8
                 ? List.of(Phase.SEGMENTS, Phase.MERGE)
                 : List.of(Phase.SCORES, Phase.SHARES, Phase.VALUES);
         for (Phase phase : phases) {
@@ -104,7 +104,7 @@ final class NativeAttention {
         };
     }
 
-    private static CacheFormat type(AttentionBlock block) {
+    private static CacheType type(AttentionBlock block) {
         return block.sequence().format();
     }
 

@@ -5,8 +5,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
@@ -76,7 +76,7 @@ final class SelfCheck {
         if (HybridCheck.hash(operations, values, HEAD, 7) != HYBRID_ANSWER) {
             return "recurrences, latent attention or element-wise functions are not what the plain loops give";
         }
-        for (CacheFormat type : CacheFormat.values()) {
+        for (CacheType type : CacheType.values()) {
             if (attention(type) != answer(type)) {
                 return "attention over a cache of type " + type + " is not what the plain loops give";
             }
@@ -117,7 +117,7 @@ final class SelfCheck {
         };
     }
 
-    private static int answer(CacheFormat type) {
+    private static int answer(CacheType type) {
         return switch (type) {
             case F32 -> 0x3015_08fb;
             case F16 -> 0x7037_62ae;
@@ -154,7 +154,7 @@ final class SelfCheck {
     }
 
     /** Two heads over one KV head, more positions than a page has. Keys and values are what the first head asks for. */
-    private int attention(CacheFormat type) {
+    private int attention(CacheType type) {
         int tokens = HostSequence.PAGE_POSITIONS + 3;
         var program = new StageProgram.Builder();
         Slot queries = program.slot("queries", 2 * HEAD);
@@ -170,8 +170,7 @@ final class SelfCheck {
             program.add(new Op.MatMul(weights, null, queries, keys))
                     .add(new Op.Store(0, keys, keys))
                     .add(new Op.Attention(0, queries, 2, Op.Scores.scaled(0.2f), out));
-            try (CompiledStage stage =
-                            kernels.compile(program.build(queries, out, type.applyTo(new CacheShape(1, 1, HEAD))));
+            try (CompiledStage stage = kernels.compile(program.build(queries, out, new CacheShape(1, 1, HEAD, type)));
                     SequenceMemory sequence = stage.openSequence(tokens)) {
                 stage.run(new StageBatch(
                         List.of(new StageBatch.Slice(sequence, 0, tokens)),

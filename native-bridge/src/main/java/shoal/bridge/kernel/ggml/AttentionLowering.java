@@ -173,11 +173,8 @@ final class AttentionLowering {
     }
 
     private void attend(CacheOp.AttendRows op, Function<PassShape.Queries, Mask> masks) {
-        RelativeAttention relative = RelativeAttention.of(op);
-        Tensor all = graph.read(op.queries());
-        Tensor queries =
-                relative == null ? all : tensors.copy(tensors.columns(all, 0, (long) op.heads() * relative.keySize()));
-        Tensor biases = relative == null ? null : biases(relative, all, op.heads());
+        Tensor queries = graph.read(op.queries());
+        Tensor biases = op.relative() instanceof RelativeAttention relative ? biases(relative, op.heads()) : null;
         graph.join(
                 op.out(),
                 graph.shape.queries().stream()
@@ -231,13 +228,12 @@ final class AttentionLowering {
     private FlashAttention flash(CacheOp.AttendRows op, BiConsumer<Tensor, Pass.Range> eachNode) {
         return new FlashAttention(
                 tensors, graph.buffers.main().launchFlops, op.scores(), eachNode.andThen((node, _) -> {
-                    if (op.scores().sinks() instanceof float[] sinks) {
+                    float[] sinks = op.scores().sinks();
+                    if (sinks != null || op.relative() != null) {
                         tensors.ggml.call(
                                 tensors.ggml.either(Fn.FLASH_ATTN_EXT_SET_SINKS, Fn.FLASH_ATTN_EXT_ADD_SINKS),
                                 node,
-                                RelativeAttention.of(op) == null
-                                        ? graph.weights.numbers(sinks, sinks.length)
-                                        : graph.zeros(op.heads()));
+                                sinks != null ? graph.weights.numbers(sinks, sinks.length) : graph.zeros(op.heads()));
                     }
                     if (graph.buffers.isOnHost(op.part())) {
                         graph.onHost.add(node);
@@ -249,8 +245,8 @@ final class AttentionLowering {
      * Returns (extent + 1, heads, tokens), the bias at each distance and beyond the last. ggml has one sink for all tokens, so each token's
      * own is taken off its scores, and the sink is zero.
      */
-    private Tensor biases(RelativeAttention relative, Tensor rows, int heads) {
-        int size = relative.states();
+    private Tensor biases(RelativeAttention relative, int heads) {
+        int size = relative.stateSize();
         int extent = relative.extent();
         Tensor table = graph.weights.derived(List.of("by distance", relative.table()), size, () -> {
             float[] byDistance = new float[size * (extent + 1)];
@@ -259,9 +255,8 @@ final class AttentionLowering {
             }
             return byDistance;
         });
-        long first = (long) heads * relative.keySize();
-        Tensor states = tensors.copy(tensors.columns(rows, first, (long) heads * size));
-        Tensor sinks = tensors.copy(tensors.columns(rows, first + (long) heads * size, heads));
+        Tensor states = tensors.copy(graph.read(relative.states()));
+        Tensor sinks = tensors.copy(graph.read(relative.sinks()));
         long count = (long) heads * graph.rows();
         Tensor biases = tensors.apply(
                 Fn.SUB, tensors.product(table, tensors.reshape(states, size, count)), tensors.reshape(sinks, 1, count));

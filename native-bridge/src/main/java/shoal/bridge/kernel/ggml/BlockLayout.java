@@ -47,6 +47,7 @@ record BlockLayout(byte[] common, byte[] ggml, boolean inwards) {
                     case F32 -> Float.BYTES;
                     case F16 -> Short.BYTES;
                     case Q8_0 -> at % type.headBytes(CacheType.BLOCK) == 0 ? Short.BYTES : 1;
+                    case INT8 -> throw new IllegalArgumentException("no device keeps an int8 cache");
                 };
                 spread((head * headBytes + at) * PAGE, head * headBytes + at, rowBytes, PAGE, bytes);
                 at += bytes;

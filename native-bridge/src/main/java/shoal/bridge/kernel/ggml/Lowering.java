@@ -48,7 +48,7 @@ final class Lowering {
             when op.deltaRule() && op.keySize() != op.valueSize() ->
                 "Gated DeltaNet with keys and values of different sizes";
             case CacheOp.AttendRows op
-            when RelativeAttention.of(op) != null
+            when op.relative() != null
                     && !ggml.has(ggml.either(Fn.FLASH_ATTN_EXT_SET_BIAS, Fn.FLASH_ATTN_EXT_ADD_INDEXED_BIAS)) ->
                 RelativeAttention.NAME + " before ggml 1.1.1";
             default ->

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.StageBatch;
@@ -154,8 +154,8 @@ public final class GroupLeader implements AutoCloseable {
     }
 
     /** The format of the helpers' caches too. */
-    public CacheFormat cacheFormat() {
-        return CacheFormat.of(stage.cache().shape());
+    public CacheType cacheType() {
+        return stage.cache().shape().type();
     }
 
     /** Whether this helper is on a mesh that still works. */

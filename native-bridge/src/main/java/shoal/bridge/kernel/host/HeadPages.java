@@ -4,7 +4,6 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.StageBatch;
@@ -36,8 +35,7 @@ final class HeadPages {
                 parts.add(CachePart.keysAndValues(part.layer(), heads.count(), part.size(), 0));
             }
         }
-        shape = CacheFormat.of(whole)
-                .applyTo(new CacheShape(whole.layers(), whole.kvHeads(), whole.headSize(), whole.type(), parts));
+        shape = new CacheShape(whole.layers(), whole.kvHeads(), whole.headSize(), whole.type(), parts);
     }
 
     CacheShape shape() {

@@ -4,7 +4,6 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import java.util.stream.IntStream;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
@@ -44,7 +43,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     private static final int VALUE_BLOCK_BYTES = Short.BYTES + BLOCK;
 
     private final CacheShape shape;
-    private final CacheFormat format;
+    private final CacheType format;
     private final HostCache cache;
 
     /** Where each part begins in its blocks. */
@@ -54,7 +53,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
         super(cache.shape(), capacity, cache::pool, new Object());
         this.cache = cache;
         shape = cache.shape();
-        format = CacheFormat.of(shape);
+        format = shape.type();
         offsets = cache.offsets();
     }
 
@@ -106,7 +105,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     }
 
     /** How the pages hold keys and values. */
-    public CacheFormat format() {
+    public CacheType format() {
         return format;
     }
 
@@ -131,7 +130,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     }
 
     void storeRow(int part, int position, float[] values, int from) {
-        CacheFormat type = format == CacheFormat.F32 ? format : CacheFormat.F16;
+        CacheType type = format == CacheType.F32 ? format : CacheType.F16;
         storeValue(page(part, position), rowOffset(part, position), 0, values, from, headSize(part), type);
     }
 
@@ -197,7 +196,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
             int first,
             int end) {
         int size = headSize(layer);
-        if (format == CacheFormat.INT8) {
+        if (format == CacheType.INT8) {
             operations.store(new Int8Page.Row(
                     page(layer, position),
                     keysOffset(layer, first),
@@ -258,7 +257,7 @@ public final class HostSequence extends PagedSequence<HostPages.Page> implements
     }
 
     private void storeValue(
-            MemorySegment page, long head, int slot, float[] values, int from, int size, CacheFormat type) {
+            MemorySegment page, long head, int slot, float[] values, int from, int size, CacheType type) {
         long to = head + slot * type.headBytes(size);
         switch (type) {
             case F32 -> MemorySegment.copy(values, from, page, FLOAT, to, size);

@@ -122,8 +122,8 @@ final class RowAttention {
     }
 
     private void attend(CacheOp.AttendRows op, BatchRows rows, int row, int firstHead, int heads, float[] out) {
-        RelativeAttention relative = RelativeAttention.of(op);
-        int keySize = relative == null ? op.queries().width() / op.heads() : relative.keySize();
+        RelativeAttention relative = op.relative();
+        int keySize = op.queries().width() / op.heads();
         int valueSize = op.out().width() / op.heads();
         int kvHead = firstHead / (op.heads() / op.kvHeads());
         int query = row * op.heads() + firstHead;
@@ -136,17 +136,16 @@ final class RowAttention {
         int start = row * op.queries().width();
         operations.scoreRows(own.seen, kvHead * keySize, keySize, queries, start + firstHead * keySize, heads, scores);
         for (int head = 0; head < heads; head++) {
-            float sink = sinks == null || relative != null ? Float.NEGATIVE_INFINITY : sinks[firstHead + head];
+            float sink = sinks == null ? Float.NEGATIVE_INFINITY : sinks[firstHead + head];
             if (relative != null) {
-                int states = start + op.heads() * keySize;
                 addBiases(
                         relative,
-                        queries,
-                        states + (firstHead + head) * relative.states(),
+                        slots.read(relative.states()),
+                        (query + head) * relative.stateSize(),
                         1 / op.scores().scale(),
                         own,
                         head);
-                sink = queries[states + op.heads() * relative.states() + firstHead + head];
+                sink = slots.read(relative.sinks())[query + head];
             }
             softmax(scores, head * count, count, op.scores().scale(), sink);
         }
@@ -158,7 +157,7 @@ final class RowAttention {
     private void addBiases(RelativeAttention relative, float[] states, int at, float factor, Scratch own, int head) {
         int reach = Math.min(own.seen.count(), relative.extent());
         float[] biases = new float[reach];
-        for (int i = 0; i < relative.states(); i++) {
+        for (int i = 0; i < relative.stateSize(); i++) {
             operations.addScaled(factor * states[at + i], relative.table(), i * relative.extent(), biases, 0, reach);
         }
         int newest = (head + 1) * own.seen.count() - 1;

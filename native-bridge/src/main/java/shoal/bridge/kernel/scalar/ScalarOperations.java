@@ -5,7 +5,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
@@ -116,7 +116,7 @@ public final class ScalarOperations implements HostOperations {
     @Override
     public void attend(AttentionBlock block) {
         HostSequence sequence = block.sequence();
-        if (sequence.format() == CacheFormat.INT8) {
+        if (sequence.format() == CacheType.INT8) {
             INT8.get().attend(block);
             return;
         }

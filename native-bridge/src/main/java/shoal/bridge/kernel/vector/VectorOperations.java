@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import jdk.incubator.vector.FloatVector;
 import shoal.bridge.kernel.ActivationScale;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
@@ -160,7 +160,7 @@ public final class VectorOperations implements HostOperations {
 
     @Override
     public void attend(AttentionBlock block) {
-        if (block.sequence().format() == CacheFormat.INT8) {
+        if (block.sequence().format() == CacheType.INT8) {
             int8.get().attend(block);
         } else {
             attention.get().attend(block);

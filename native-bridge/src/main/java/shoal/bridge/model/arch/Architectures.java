@@ -3,7 +3,6 @@ package shoal.bridge.model.arch;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.StageNeeds;
@@ -87,14 +86,9 @@ public final class Architectures {
     }
 
     /** What a stage of these layers will take. */
-    public static StageMemory memory(Gguf header, LayerRange range, CacheType cacheType) {
-        return memory(header, range, CacheFormat.of(cacheType));
-    }
-
-    /** The same for any format. */
-    public static StageMemory memory(Gguf header, LayerRange range, CacheFormat wanted) {
-        CacheFormat format = cacheFormat(header, wanted);
-        return StageMemory.of(header, layout(header).in(format), range, format.type());
+    public static StageMemory memory(Gguf header, LayerRange range, CacheType wanted) {
+        CacheType type = cacheType(header, wanted);
+        return StageMemory.of(header, layout(header), range, type);
     }
 
     /** As {@link CacheSetting#prefersInt8}. Embeddings are stored and compared later, so their models keep their bits. */
@@ -103,8 +97,8 @@ public final class Architectures {
     }
 
     /** An encoder keeps keys and values for one batch only, so rounding them would cost accuracy and save little. */
-    private static CacheFormat cacheFormat(Gguf header, CacheFormat wanted) {
-        return of(header).isEncoder() ? CacheFormat.F32 : wanted;
+    private static CacheType cacheType(Gguf header, CacheType wanted) {
+        return of(header).isEncoder() ? CacheType.F32 : wanted;
     }
 
     /** The program that {@link #open} would compile. */
@@ -118,7 +112,7 @@ public final class Architectures {
                         range,
                         new Weights(source, settings.kernels()),
                         Math.min(settings.maxContext(), config.contextLength()))
-                .withCacheFormat(cacheFormat(header, settings.cacheFormat()));
+                .withCacheType(cacheType(header, settings.cacheType()));
     }
 
     private static void requireLayers(ModelConfig config, LayerRange range) {
@@ -143,23 +137,22 @@ public final class Architectures {
         Architecture architecture = of(header);
         ModelConfig config = architecture.config(header);
         requireLayers(config, range);
-        CacheFormat format = cacheFormat(header, settings.cacheFormat());
+        CacheType type = cacheType(header, settings.cacheType());
         ModelLayout layout = layout(header);
         int contextLength = Math.min(settings.maxContext(), config.contextLength());
         Weights weights = new Weights(source, settings.kernels(), corrections);
         StageProgram program = architecture.program(config, range, weights, contextLength);
         weights.requireAllTaken(range, StageExtras.blocks(header));
-        StageMemory memory =
-                StageMemory.of(header, layout.in(format), range, format.type()).less(source.pagedOutBytes(range));
+        StageMemory memory = StageMemory.of(header, layout, range, type).less(source.pagedOutBytes(range));
         Stage.Extras extras = new StageExtras(
-                        source, layout, StageSettings.of(settings.kernels(), contextLength, format))
+                        source, layout, new StageSettings(settings.kernels(), contextLength, type))
                 .of(range, weights);
         boolean isContextChosen = settings.maxContext() < ModelConfig.MAX_CONTEXT;
         var needs =
                 new StageNeeds(isContextChosen ? contextLength : 0, contextLength, architecture.overflowsHalfSums());
-        CompiledStage compiled = settings.kernels().compile(program.withCacheFormat(format), needs);
+        CompiledStage compiled = settings.kernels().compile(program.withCacheType(type), needs);
         Arithmetic arithmetic =
-                StageArithmetic.of(settings.kernels(), compiled, range, header, contextLength, format, corrections);
+                StageArithmetic.of(settings.kernels(), compiled, range, header, contextLength, type, corrections);
         return new Stage(layout, range, compiled, contextLength, memory, source, pooling(header), extras, arithmetic);
     }
 }

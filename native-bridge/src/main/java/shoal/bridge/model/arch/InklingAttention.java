@@ -60,11 +60,9 @@ record InklingAttention(int heads, int kvHeads, int size, int window, int taps) 
         float longest = keys.positive("attention.qk_clip", null);
         int states = keys.bounded("attention.relative_length", null, 1, ModelConfig.MAX_HIDDEN / heads);
         int extent = keys.bounded("attention.relative_extent", null, 1, ModelConfig.MAX_CONTEXT);
-        Slot queries = layer.join(
-                "relative queries",
-                query(layer, "attn_q", in, size, longest),
-                query(layer, "attn_rel", in, states, keys.positive("attention.relative_clip", null)),
-                layer.linear("attn_sink_proj", in, heads));
+        Slot queries = query(layer, "attn_q", in, size, longest);
+        Slot relativeStates = query(layer, "attn_rel", in, states, keys.positive("attention.relative_clip", null));
+        Slot sinks = layer.linear("attn_sink_proj", in, heads);
         int part = visit.part(layer.stage, ModelLayout.Builder.ATTENTION);
         layer.add(new CacheOp.StoreRows(
                 part,
@@ -75,7 +73,10 @@ record InklingAttention(int heads, int kvHeads, int size, int window, int taps) 
         float[] biases =
                 layer.weights.table(layer.tensor("attn_rel_bias.weight"), window > 0 ? window : extent, states, true);
         Slot attended = layer.slot("attended", heads * size);
-        layer.add(new RelativeAttention(size, states, biases).attend(part, queries, heads, kvHeads, window, attended));
+        var scores = new Op.Scores((float) (1 / Math.sqrt(size)), window, 0, null);
+        var relative = new RelativeAttention(relativeStates, states, sinks, biases);
+        layer.add(new CacheOp.AttendRows(
+                part, queries, heads, kvHeads, kvHeads * size, scores, null, relative, attended));
         layer.multiply(attended, layer.apply(layer.linear("attn_gate", in, heads * size), RowOp.Function.SIGMOID));
         layer.linear("attn_output", attended, layer.delta);
     }

@@ -60,7 +60,7 @@ record StageExtras(TensorSource source, ModelLayout layout, StageSettings settin
             StageProgram program = Architectures.of(source.header())
                     .program(layout.config(), layout.draftRange(), weights, settings.maxContext());
             weights.requireAllTaken(layout.draftRange(), blocks(source.header()));
-            return program.withCacheFormat(settings.cacheFormat());
+            return program.withCacheType(settings.cacheType());
         } catch (MalformedException unusable) {
             notes.add(withoutDraft(unusable.getMessage()));
             return null;
@@ -79,7 +79,7 @@ record StageExtras(TensorSource source, ModelLayout layout, StageSettings settin
                     null,
                     Stage.Extras.NONE,
                     StageArithmetic.of(settings.kernels())
-                            .withCache(settings.cacheFormat().label()));
+                            .withCache(settings.cacheType().label()));
         } catch (IllegalArgumentException noRoom) {
             LOG.log(System.Logger.Level.WARNING, withoutDraft(noRoom.getMessage()));
             return null;

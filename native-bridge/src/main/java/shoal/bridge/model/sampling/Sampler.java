@@ -8,15 +8,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Threads;
 import shoal.bridge.kernel.TopLogits;
-import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.Grammar;
 import shoal.bridge.model.text.grammar.GrammarMatcher;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.ThinkingBudget;
 import shoal.codec.wire.TokenLogprob;
 
 /**
@@ -67,18 +68,26 @@ public final class Sampler {
      */
     public static Sampler of(Sampling sampling, Tokenizer tokenizer) {
         requireTokens(sampling, tokenizer);
-        String grammar = ThinkingBudget.without(sampling.grammar());
+        String grammar = sampling.grammar();
         return new Sampler(
                 sampling,
                 sampling.mirostat() == null && sampling.dry().isOn() ? new DryPenalty(sampling.dry(), tokenizer) : null,
                 grammar.isEmpty() ? null : new GrammarMatcher(Grammar.parse(grammar, tokenizer), tokenizer),
-                ThinkingBudget.in(sampling.grammar(), tokenizer) instanceof ThinkingBudget budget
-                        ? new ThoughtCounter(budget, tokenizer)
-                        : null);
+                sampling.thinking() instanceof ThinkingBudget budget ? new ThoughtCounter(budget, tokenizer) : null);
     }
 
-    /** @throws IllegalArgumentException if a logit bias is for a token that the vocabulary does not have */
+    /** Asks for the tokenizer only if the sampling needs it. */
+    public static Sampler of(Sampling sampling, Supplier<Tokenizer> tokenizer) {
+        return sampling.needsVocabulary() ? of(sampling, tokenizer.get()) : of(sampling);
+    }
+
+    /** @throws IllegalArgumentException if a logit bias or a marker of thoughts has a token that the vocabulary lacks */
     public static void requireTokens(Sampling sampling, Tokenizer tokenizer) {
+        if (sampling.thinking() instanceof ThinkingBudget budget
+                && Stream.concat(budget.closing().stream(), budget.opening().stream())
+                        .anyMatch(id -> id >= tokenizer.size())) {
+            throw new IllegalArgumentException("the budget for thinking names tokens that this model does not have");
+        }
         for (Sampling.Bias bias : sampling.logitBias()) {
             if (bias.token() >= tokenizer.size()) {
                 throw new IllegalArgumentException("there is a logit bias for token " + bias.token()

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.wire.ThinkingBudget;
 
 /** Follows a reply's tokens, and says which one must come next, or must not, so that it keeps a {@link ThinkingBudget}. */
 final class ThoughtCounter {

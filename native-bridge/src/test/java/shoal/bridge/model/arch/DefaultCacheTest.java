@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -28,13 +28,14 @@ import shoal.bridge.model.Batch;
 import shoal.bridge.model.CacheSetting;
 import shoal.bridge.model.ModelLayout;
 import shoal.bridge.model.StageSettings;
+import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 
 /** Which models get an int8 KV cache by default, and that each family computes rightly with it. */
 class DefaultCacheTest {
     private static final int[] TOKENS = new Random(1).ints(90, 3, 200).toArray();
 
-    private static CacheFormat format(String setting, Gguf header) {
+    private static CacheType format(String setting, Gguf header) {
         return CacheSetting.of(setting).format(Architectures.layout(header), Architectures.prefersInt8(header));
     }
 
@@ -52,7 +53,7 @@ class DefaultCacheTest {
         "q8_0, llama-tiny, Q8_0, Q8_0"
     })
     void onlyQuantisedWeightsWithKeysAndValuesGetInt8Unasked(
-            String setting, String recipe, FileType type, CacheFormat expected) {
+            String setting, String recipe, FileType type, CacheType expected) {
         try (var model = new RandomSource(Recipe.of(recipe), type, 1)) {
             assertEquals(expected, format(setting, model.header()));
             ModelLayout layout = Architectures.layout(model.header());
@@ -68,10 +69,11 @@ class DefaultCacheTest {
     void headsThatDoNotFitKeepF16AndRefuseANamedInt8() {
         var recipe = new Recipe("odd", Recipe.Family.LLAMA, 2, 160, 2, 2, 80, 256, 512, 256, 10_000, 0, 0, 0, true);
         try (var model = new RandomSource(recipe, FileType.Q8_0, 1)) {
-            assertEquals(CacheFormat.F16, format("auto", model.header()));
+            assertEquals(CacheType.F16, format("auto", model.header()));
             var refusal = assertThrows(
                     IllegalArgumentException.class,
-                    () -> Architectures.layout(model.header()).in(format("int8", model.header())));
+                    () -> Architectures.layout(model.header())
+                            .cache(new LayerRange(0, 1), format("int8", model.header())));
             assertTrue(refusal.getMessage().endsWith("have 80; choose f16 or f32"), refusal::getMessage);
         }
     }
@@ -87,9 +89,9 @@ class DefaultCacheTest {
         try (var model = new RandomSource(Recipe.of(family), FileType.F32, 1);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 2))
                         .kernels()) {
-            CacheFormat format = CacheSetting.AUTO.format(Architectures.layout(model.header()), true);
-            var settings = StageSettings.of(kernels, 256, format);
-            try (var floats = new Chain(model, StageSettings.of(kernels, 256, CacheFormat.F16));
+            CacheType format = CacheSetting.AUTO.format(Architectures.layout(model.header()), true);
+            var settings = new StageSettings(kernels, 256, format);
+            try (var floats = new Chain(model, new StageSettings(kernels, 256, CacheType.F16));
                     var whole = new Chain(model, settings);
                     var cut = new Chain(
                             model,
@@ -97,7 +99,7 @@ class DefaultCacheTest {
                             IntStream.range(1, Recipe.of(family).layers()).toArray())) {
                 double error = medianDistance(allLogits(floats), allLogits(whole));
                 assertEquals(0, error, Recipe.of(family).experts() == 0 ? 0.05 : 0.15);
-                if (format == CacheFormat.INT8) {
+                if (format == CacheType.INT8) {
                     assertNotEquals(0, error);
                 }
                 assertArrayEquals(whole.logits(TOKENS), inChunks(cut));

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.bridge.Publishers;
 import shoal.bridge.SharedData;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -261,7 +261,7 @@ class GroupTest {
     }
 
     private StageSettings settings() {
-        return StageSettings.of(cpu, CONTEXT, CacheFormat.F16);
+        return new StageSettings(cpu, CONTEXT, CacheType.F16);
     }
 
     @TestFactory
@@ -374,9 +374,9 @@ class GroupTest {
                 .map(type -> DynamicTest.dynamicTest(type.toString(), () -> {
                     try (ModelFile file = random(wide, type);
                             HostKernels two = cpu(2)) {
-                        compare(file, StageSettings.of(two, CONTEXT, CacheFormat.Q8_0), GroupTest::session, 3);
+                        compare(file, new StageSettings(two, CONTEXT, CacheType.Q8_0), GroupTest::session, 3);
                         if (type == FileType.Q8_0) {
-                            compare(file, StageSettings.of(two, CONTEXT, CacheFormat.INT8), GroupTest::session, 3);
+                            compare(file, new StageSettings(two, CONTEXT, CacheType.INT8), GroupTest::session, 3);
                         }
                     }
                 }));

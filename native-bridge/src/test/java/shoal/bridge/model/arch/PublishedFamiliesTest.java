@@ -13,7 +13,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.Publishers;
 import shoal.bridge.SharedData;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
@@ -55,8 +54,8 @@ public class PublishedFamiliesTest {
         if (results.has("embedding")) {
             return EmbeddingChain.embed(file, kernels, cuts.length + 1, prompt)[0];
         }
-        try (var chain =
-                new Chain(file, StageSettings.of(kernels, results.get("context").asInt(), CacheFormat.F32), cuts)) {
+        try (var chain = new Chain(
+                file, new StageSettings(kernels, results.get("context").asInt(), CacheType.F32), cuts)) {
             return chain.logits(prompt);
         }
     }
@@ -105,7 +104,7 @@ public class PublishedFamiliesTest {
                 int[] prompt = SharedData.ints(results.get("prompt_tokens"));
                 int at = prompt.length - 2;
                 try (var chain = new Chain(
-                        file, StageSettings.of(device, results.get("context").asInt(), CacheFormat.F32))) {
+                        file, new StageSettings(device, results.get("context").asInt(), CacheType.F32))) {
                     List<SequenceMemory> first = chain.open();
                     chain.run(Batch.Wanted.NONE, new Chain.Part(first, 0, Arrays.copyOf(prompt, at)));
                     List<SequenceMemory> fork = chain.fork(first, at);
@@ -136,7 +135,7 @@ public class PublishedFamiliesTest {
                         result(file, results), EmbeddingChain.embed(file, cpu, 1, new int[] {1, 2}, prompt)[1]);
                 return;
             }
-            try (var chain = new Chain(file, StageSettings.of(cpu, 1024, CacheFormat.F16), allCuts(file))) {
+            try (var chain = new Chain(file, new StageSettings(cpu, 1024, CacheType.F16), allCuts(file))) {
                 List<SequenceMemory> first = chain.open();
                 float[] whole = chain.run(Batch.Wanted.LAST, new Chain.Part(first, 0, prompt, at));
                 List<SequenceMemory> fork = chain.fork(first, at);

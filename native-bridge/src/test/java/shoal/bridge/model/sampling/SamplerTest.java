@@ -88,6 +88,7 @@ class SamplerTest {
                     sampling.mirostat(),
                     sampling.logitBias(),
                     sampling.grammar(),
+                    null,
                     0,
                     seed);
             sampler = Sampler.of(seeded, words);
@@ -157,7 +158,7 @@ class SamplerTest {
 
     @Test
     void openAisPenaltiesCountTheWholeAnswerAndNoPrompt() {
-        Sampler sampler = Sampler.of(Sampling.GREEDY.withPenalties(Sampling.Penalties.ofAnswer(1, 0, 2)), null);
+        Sampler sampler = Sampler.of(Sampling.GREEDY.withPenalties(Sampling.Penalties.ofAnswer(1, 0, 2)));
         float[] logits = {1, 0.5f, -5};
         var history = new TokenHistory(new int[] {0, 0});
         assertEquals(0, sampler.sample(logits, history, SamplingState.START).id());
@@ -319,6 +320,7 @@ class SamplerTest {
                 random.nextInt(3) == 0 ? new Sampling.Mirostat(2, 0.1f) : null,
                 random.nextBoolean() ? List.of() : List.of(new Sampling.Bias(1, 1.5f)),
                 random.nextBoolean() ? "" : "root ::= ([a-c]+ \"é\"? \"d\\n\")* [ e]*",
+                null,
                 3,
                 random.nextLong());
     }

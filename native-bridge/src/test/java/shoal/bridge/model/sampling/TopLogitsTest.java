@@ -79,6 +79,7 @@ class TopLogitsTest {
                 null,
                 random.nextInt(4) == 0 ? List.of(new Sampling.Bias(random.nextInt(VOCABULARY), -5)) : List.of(),
                 random.nextInt(10) == 0 ? "root ::= [01] .*" : "",
+                null,
                 0,
                 random.nextLong());
     }

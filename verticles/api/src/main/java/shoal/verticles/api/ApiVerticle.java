@@ -242,7 +242,6 @@ public final class ApiVerticle extends VerticleBase {
         var keys = new ApiKeyAuthenticator(environment.localSecret(), access, key, people);
 
         var clusterView = new ClusterStateView(bus, inner, hasRoster);
-        clusterView.watchCoordinators(endpoint, profile.cluster().name());
         var bodies = new JsonBodyParser(vertx, clusterView::user, budget);
         var proxy = new CoordinatorProxyClient(
                 endpoint, clusterView, own, metrics, profile.cluster().name());

@@ -11,7 +11,7 @@ import shoal.verticles.order.Reply;
  * What one machine could give to a model that had the swarm to itself.
  *
  * @param host is the same for members that share a computer
- * @param speeds bytes of weights per second; empty from an older Shoal
+ * @param speeds bytes of weights per second
  * @param roundTripNanos from the machine that has asked
  */
 public record MachineCapacity(

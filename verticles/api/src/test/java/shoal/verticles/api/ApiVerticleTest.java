@@ -40,6 +40,7 @@ import shoal.codec.serving.ResumePoints;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingState;
@@ -90,7 +91,7 @@ final class ApiVerticleTest {
                         profile.cluster().name(),
                         null,
                         "test",
-                        QuicEndpoint.PROTOCOL)));
+                        Protocol.CURRENT)));
         var facts = new ModelFacts("", 1, "llama", "F16", 1, 1, 512, "", List.of("completion"));
         FixedClusterState.answer(
                 bus,

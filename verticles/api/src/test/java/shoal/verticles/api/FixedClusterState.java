@@ -34,8 +34,7 @@ final class FixedClusterState {
                     state.facts(),
                     state.ready() ? Duty.SERVING : Duty.NOT_READY,
                     state.ready(),
-                    state.trouble(),
-                    true);
+                    state.trouble());
             return Future.succeededFuture(new SwarmPicture(
                     self,
                     new Inventory(List.of(), true, true, models.get()),

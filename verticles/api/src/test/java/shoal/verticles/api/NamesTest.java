@@ -31,6 +31,7 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -93,7 +94,7 @@ final class NamesTest {
                                 profile.cluster().name(),
                                 null,
                                 "test",
-                                QuicEndpoint.PROTOCOL))
+                                Protocol.CURRENT))
                 .await();
         CommandBus bus = CommandBus.install(vertx);
         FixedClusterState.answer(

@@ -25,6 +25,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SamplingState;
@@ -97,7 +98,7 @@ final class ScriptedCoordinator implements AutoCloseable {
                 profile.cluster().name(),
                 null,
                 "test",
-                QuicEndpoint.PROTOCOL);
+                Protocol.CURRENT);
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
         var facts = new ModelFacts(
                 "", 1, "llama", "F16", 1, 2048, 512, "template", List.of("completion", "embedding", "rerank"));

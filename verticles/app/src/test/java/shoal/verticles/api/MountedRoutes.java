@@ -2,6 +2,7 @@ package shoal.verticles.api;
 
 import io.vertx.core.Vertx;
 import java.util.List;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.ProfileReader;
@@ -18,7 +19,7 @@ public final class MountedRoutes {
         Vertx vertx = Vertx.vertx();
         try {
             var settings = new QuicEndpoint.Settings(
-                    null, List.of(), Role.COORDINATOR, "routes", null, "test", QuicEndpoint.PROTOCOL);
+                    null, List.of(), Role.COORDINATOR, "routes", null, "test", Protocol.CURRENT);
             QuicEndpoint peers =
                     QuicEndpoint.open(vertx, Identity.create(), settings).await();
             var server = new ApiVerticle(

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
@@ -124,7 +124,7 @@ final class AgentStoryTest {
         var recipe =
                 new Recipe("narrow", Recipe.Family.QWEN2, 6, 256, 8, 1, 32, 6144, 1024, 32_768, 1e6f, 0, 0, 0, true);
         long weightsBytes = RandomModel.write(recipe, FileType.Q8_0, true, 1, model, _ -> {});
-        long positionBytes = 2L * recipe.layers() * recipe.kvHeads() * CacheFormat.INT8.headBytes(recipe.headSize());
+        long positionBytes = 2L * recipe.layers() * recipe.kvHeads() * CacheType.INT8.headBytes(recipe.headSize());
         testbed.withOptions("--set=compute.memoryBytes=" + (weightsBytes + 5100 * positionBytes));
         desk.up(model.toString()).awaitLine("ready on ");
         assertTrue(ask(desk, 6000, "").matches("(?s).*maximum context length is 5\\d{3} tokens.*another machine.*"));

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.BusAddresses;
@@ -41,7 +42,7 @@ final class BusMember implements AutoCloseable {
     /** Learns the bus's addresses from the bootstrap's welcome, joins, and takes part in the DHT as a client. */
     static BusMember join(Endpoint bootstrap, String name, @Nullable ClusterSecret secret) {
         var settings =
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, name, secret, "a test", QuicEndpoint.PROTOCOL);
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, name, secret, "a test", Protocol.CURRENT);
         Vertx asking = Vertx.vertx();
         List<Endpoint> members;
         try {

@@ -87,29 +87,4 @@ final class CorrectedFamilyIT {
             assertTrue(desk.attempt(generate).json().has("cached_tokens"));
         }
     }
-
-    @Test
-    void underAnOlderCoordinatorTheUpgradedMachineSaysSo() throws Exception {
-        try (var testbed = Checkout.processes(directory)) {
-            Run old = testbed.on("old")
-                    .launch(EarlierVersion.FIFTH.command(
-                            "up", model.toString(), Checkout.SPLIT, LOCAL.get(0), LOCAL.get(1)));
-            testbed.on("laptop")
-                    .join(Computer.code(old.awaitLine("sh1-")))
-                    .awaitLog("the coordinator runs Shoal 0.5 or older");
-        }
-    }
-
-    @Test
-    void anAnswerOverBothVersionsIsInexactAndTheLogSaysWhy() throws Exception {
-        try (var testbed = Checkout.processes(directory)) {
-            Computer desk = testbed.on("desk").up(model.toString(), Checkout.SPLIT);
-            testbed.on("old")
-                    .launch(EarlierVersion.FIFTH.command("join", desk.firstInvitation(), LOCAL.get(0), LOCAL.get(1)));
-            desk.awaitLog("computes this model otherwise than its publisher");
-
-            JsonNode answer = ask(desk.api(), false);
-            assertTrue(answer.toString().contains("\"exact\":false"), answer::toString);
-        }
-    }
 }

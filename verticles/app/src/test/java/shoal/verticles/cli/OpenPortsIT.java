@@ -29,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.InvitationCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -108,7 +109,7 @@ final class OpenPortsIT {
             throws IOException {
         var local = new LocalSecret(new Home(home(user)), home(user));
         var settings = new QuicEndpoint.Settings(
-                null, List.of(), Role.CLIENT, cluster, null, "a test", QuicEndpoint.PROTOCOL, admission, local);
+                null, List.of(), Role.CLIENT, cluster, null, "a test", Protocol.CURRENT, admission, local);
         return QuicEndpoint.open(vertx, key, settings).await();
     }
 

@@ -14,7 +14,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.wire.Role;
@@ -48,7 +48,7 @@ class CacheChoiceSwarmTest {
             swarm.node("floats", 60, "compute.cache=f16");
             swarm.log.awaitLine("layers 0-7: the KV cache is f16 from now on");
             swarm.awaitReady("first");
-            swarm.cache = CacheFormat.F16;
+            swarm.cache = CacheType.F16;
             swarm.assertAnswers(TOKENS, HOT, () -> {});
             assertPlans(swarm, "f16");
 
@@ -63,7 +63,7 @@ class CacheChoiceSwarmTest {
             swarm.node("floats", 60);
             swarm.log.awaitLine("layers 0-7: the KV cache is int8 from now on");
             swarm.awaitReady("far");
-            swarm.cache = CacheFormat.INT8;
+            swarm.cache = CacheType.INT8;
             swarm.assertAnswers(TOKENS, HOT, () -> {});
         }
     }
@@ -117,7 +117,7 @@ class CacheChoiceSwarmTest {
             assertTrue(ready.contains(swarm.id("alike").toShortHex()), ready);
 
             swarm.stop("odd"); // It would take over from a node that a busy host slows down.
-            swarm.cache = CacheFormat.F16;
+            swarm.cache = CacheType.F16;
             swarm.assertAnswers(TOKENS / 3, HOT, () -> {});
         }
     }

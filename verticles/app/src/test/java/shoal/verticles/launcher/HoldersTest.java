@@ -41,6 +41,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
@@ -145,7 +146,7 @@ class HoldersTest {
     }
 
     private void assertStrangersGetNoComputing() throws IOException {
-        var settings = new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL);
+        var settings = new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", Protocol.CURRENT);
         QuicEndpoint stranger = QuicEndpoint.open(swarm.running("a").peers().vertx(), Identity.create(), settings)
                 .await();
         try {

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -41,6 +41,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.serving.Users;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
@@ -93,8 +94,8 @@ class KeptPrefixSwarmTest {
             first = post();
             assertEquals(0, cached(first));
             log.awaitLine("layers 0-\\d+: a prefix of " + KEPT + " tokens is kept on the disk");
-            readsForOthers(swarm.bootstrap(), CacheFormat.INT8);
-            readsForOthers(swarm.bootstrap(), CacheFormat.F16);
+            readsForOthers(swarm.bootstrap(), CacheType.INT8);
+            readsForOthers(swarm.bootstrap(), CacheType.F16);
         }
         try (var _ = swarm(2, "a", "b")) {
             JsonNode again = post();
@@ -183,16 +184,16 @@ class KeptPrefixSwarmTest {
     }
 
     /** The rendezvous passes the question on. The asker is declared slow, so that the choice does not depend on a clock. */
-    private void readsForOthers(Endpoint rendezvous, CacheFormat cache) throws IOException {
+    private void readsForOthers(Endpoint rendezvous, CacheType cache) throws IOException {
         Vertx vertx = Vertx.vertx();
         QuicEndpoint client = BlockingWait.await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", Protocol.CURRENT)));
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
-                var generator = LocalGenerator.open(file, StageSettings.of(kernels, 2 * KEPT, cache))) {
+                var generator = LocalGenerator.open(file, new StageSettings(kernels, 2 * KEPT, cache))) {
             var request = GenerationRequest.of(
                     PROMPT.stream().mapToInt(Integer::intValue).toArray(), 4, Sampling.GREEDY.withLogprobs(1));
             var expected = new ArrayList<LocalGenerator.Token>();

@@ -27,7 +27,7 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -76,7 +76,7 @@ final class SmallSwarm implements AutoCloseable {
     volatile UnaryOperator<Frame> onSend = UnaryOperator.identity();
 
     /** The cache of the one process that {@link #assertAnswers} compares with. */
-    CacheFormat cache = CacheFormat.INT8;
+    CacheType cache = CacheType.INT8;
 
     private final Map<String, UnaryOperator<Kernels>> aroundKernels = new HashMap<>();
 
@@ -257,7 +257,7 @@ final class SmallSwarm implements AutoCloseable {
         try (ModelFile file = ModelFile.open(model);
                 Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.providerFor("auto", "cpu"), 1, 0))
                         .kernels();
-                var alone = LocalGenerator.open(file, StageSettings.of(kernels, 512, cache))) {
+                var alone = LocalGenerator.open(file, new StageSettings(kernels, 512, cache))) {
             expected = alone.generate(prompt, tokens, sampling, _ -> {}).tokens();
         }
         var heard = new AtomicInteger();

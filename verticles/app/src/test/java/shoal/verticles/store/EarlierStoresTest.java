@@ -32,7 +32,6 @@ import shoal.verticles.dht.SampleContacts;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.membership.RoleStoreMigration;
 import shoal.verticles.membership.SwarmStore;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -112,7 +111,7 @@ class EarlierStoresTest {
                 Files.createDirectories(root.resolve("rendezvous/shards")).resolve("pushed.gguf"), "pushed");
 
         for (int again = 0; again < 2; again++) {
-            RoleStoreMigration.migrate(root);
+            new SwarmStore(root).migrateWithRoles();
             LocalSwarmRecords book = LocalSwarmRecords.open(root).orElseThrow();
             assertEquals(owner, book.owner(), "members and invitations know this id");
             assertEquals(owner, book.machine());

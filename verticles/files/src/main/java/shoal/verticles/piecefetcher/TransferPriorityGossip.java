@@ -6,7 +6,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -60,9 +59,7 @@ final class TransferPriorityGossip {
     }
 
     private void tell(PeerConnection peer) {
-        boolean listens = peer.has(Feature.URGENCY)
-                && peer.right().includes(Right.FILES)
-                && (peer.is(Role.NODE) || peer.is(Role.COORDINATOR));
+        boolean listens = peer.right().includes(Right.FILES) && (peer.is(Role.NODE) || peer.is(Role.COORDINATOR));
         if (own.isEmpty() || !listens) {
             return;
         }

@@ -18,7 +18,7 @@ final class StoreLock implements AutoCloseable {
      */
     private static final Set<Path> OPEN = ConcurrentHashMap.newKeySet();
 
-    /** Windows lets nobody else read a locked range, so the locked byte lies beyond the owner's id. Earlier versions lock all bytes. */
+    /** Windows lets nobody else read a locked range, so the locked byte lies beyond the owner's id.  */
     private static final long LOCKED_BYTE = 1024;
 
     private final Path directory;

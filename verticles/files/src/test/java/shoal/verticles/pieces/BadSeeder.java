@@ -13,6 +13,7 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
@@ -56,13 +57,7 @@ final class BadSeeder implements AutoCloseable {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint("127.0.0.1", 0),
-                        List.of(),
-                        Role.NODE,
-                        "test",
-                        null,
-                        "test",
-                        QuicEndpoint.PROTOCOL)));
+                        new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "test", null, "test", Protocol.CURRENT)));
         endpoint.onStream(StreamKind.PIECES, stream -> {
             stream.onClose(dropped::countDown);
             stream.onFrame(frame -> answer(stream, frame));

@@ -22,6 +22,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -143,7 +144,7 @@ class LoanTest {
                         "test",
                         null,
                         "test",
-                        QuicEndpoint.PROTOCOL,
+                        Protocol.CURRENT,
                         admission,
                         LocalSecret.ofUser())));
     }

@@ -20,6 +20,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
@@ -86,7 +87,7 @@ final class Peer implements AutoCloseable {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint(host, 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL)));
+                        new Endpoint(host, 0), List.of(), role, "test", null, "test", Protocol.CURRENT)));
         bus.listen(BusAddresses.MILESTONE, news::add);
         bus.listen(BusAddresses.PIECES_VERIFIED, news::add);
         bus.listen(BusAddresses.FILE_STORED, news::add);

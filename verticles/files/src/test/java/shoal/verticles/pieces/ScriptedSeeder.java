@@ -12,6 +12,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
@@ -50,7 +51,7 @@ final class ScriptedSeeder implements AutoCloseable {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL)));
+                        new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", Protocol.CURRENT)));
         endpoint.onStream(StreamKind.PIECES, stream -> {
             stream.onClose(dropped::countDown);
             stream.onFrame(frame -> answer(stream, frame));

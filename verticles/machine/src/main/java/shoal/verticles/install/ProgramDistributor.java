@@ -22,6 +22,7 @@ import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
+import shoal.verticles.peer.OtherVersionException;
 import shoal.verticles.peer.PeerNetwork;
 
 /** A machine's part in installs and upgrades. It only hands bytes on: nothing here changes the Shoal that runs. One event loop. */
@@ -105,6 +106,8 @@ public final class ProgramDistributor {
     }
 
     private <R> Future<R> ask(NodeId machine, MemberOrder<R> order) {
-        return peers.connect(machine).timeout(5, TimeUnit.SECONDS).compose(peer -> order.sendTo(peer, ANSWER));
+        return OtherVersionException.ofAnyVersion(peers.connect(machine))
+                .timeout(5, TimeUnit.SECONDS)
+                .compose(peer -> order.sendTo(peer, ANSWER));
     }
 }

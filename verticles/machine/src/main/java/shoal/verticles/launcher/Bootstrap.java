@@ -15,9 +15,9 @@ import shoal.codec.base.Backoff;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerRefusedException;
@@ -122,7 +122,7 @@ final class Bootstrap {
     }
 
     private static boolean isInCluster(PeerConnection peer, Frame.Welcome welcome) {
-        return !welcome.busMembers().isEmpty() || peer.has(Feature.COMMANDS);
+        return !welcome.busMembers().isEmpty() || peer.info().takes(StreamKind.COMMAND);
     }
 
     /** Greets all side by side. A refusal is not final here, since that machine may belong to another swarm by now. */

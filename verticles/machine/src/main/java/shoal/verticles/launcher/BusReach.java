@@ -6,12 +6,9 @@ import io.vertx.core.Vertx;
 import io.vertx.core.net.NetClient;
 import io.vertx.core.net.NetClientOptions;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
@@ -28,8 +25,7 @@ import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Finds an event bus that cannot be reached. Its machine joins all the same, by connections that it opens itself, and then hears no
- * command. So members ask each other over QUIC to dial back. If that fails they send envelopes by QUIC, or warn where one of
- * them is too old for that. One event loop.
+ * command. So members ask each other over QUIC to dial back. If that fails they send envelopes by QUIC. One event loop.
  */
 public final class BusReach extends VerticleBase {
     static final Duration DIAL_TIMEOUT = Duration.ofSeconds(4);
@@ -40,28 +36,19 @@ public final class BusReach extends VerticleBase {
     private final Profile.Cluster cluster;
     private final Role role;
     private final Endpoint bus;
-    private final Predicate<PeerConnection> bypass;
-    private final Consumer<String> warnings;
+    private final Consumer<PeerConnection> bypass;
     private final Set<NodeId> asked = new HashSet<>();
-    private final Map<NodeId, Endpoint> warnedOf = new HashMap<>();
 
     /**
      * @param bus where others should reach this process's bus
-     * @param bypass turns to QUIC for a peer, and tells whether it could
+     * @param bypass turns to QUIC for a peer
      */
-    BusReach(
-            PeerNetwork endpoint,
-            Profile.Cluster cluster,
-            Role role,
-            Endpoint bus,
-            Predicate<PeerConnection> bypass,
-            Consumer<String> warnings) {
+    BusReach(PeerNetwork endpoint, Profile.Cluster cluster, Role role, Endpoint bus, Consumer<PeerConnection> bypass) {
         this.bypass = bypass;
         this.endpoint = endpoint;
         this.cluster = cluster;
         this.role = role;
         this.bus = bus;
-        this.warnings = warnings;
     }
 
     @Override
@@ -83,13 +70,8 @@ public final class BusReach extends VerticleBase {
         }
         askToDial(peer, bus)
                 .onSuccess(answer -> {
-                    if (!answer.failure().isEmpty() && !bypass.test(peer)) {
-                        warnOnce(
-                                endpoint.nodeId(),
-                                bus,
-                                name(peer) + " cannot reach this machine's event bus at TCP " + bus + " ("
-                                        + answer.failure() + "), so no commands or replies arrive here. "
-                                        + remedy("here"));
+                    if (!answer.failure().isEmpty()) {
+                        bypass.accept(peer);
                     }
                 })
                 .onFailure(failure -> LOG.debug("{} did not dial back: {}", peer, failure.getMessage()));
@@ -107,25 +89,11 @@ public final class BusReach extends VerticleBase {
             return;
         }
         dial(vertx, address).onSuccess(failure -> {
-            if (!failure.isEmpty() && peer.role() != Role.CLIENT && !bypass.test(peer)) {
-                warnOnce(
-                        peer.id(),
-                        address,
-                        "the event bus of " + name(peer) + " cannot be reached at TCP " + address + " (" + failure
-                                + "), so no commands or replies arrive there. " + remedy("there"));
+            if (!failure.isEmpty() && peer.role() != Role.CLIENT) {
+                bypass.accept(peer);
             }
             stream.send(new Frame.DialedBack(failure, bus)).onSuccess(_ -> stream.end());
         });
-    }
-
-    private void warnOnce(NodeId owner, Endpoint address, String warning) {
-        if (!address.equals(warnedOf.put(owner, address))) {
-            warnings.accept(warning);
-        }
-    }
-
-    private static String name(PeerConnection peer) {
-        return peer.role().text() + " " + peer.id().toShortHex();
     }
 
     public static String remedy(String where) {
@@ -133,7 +101,7 @@ public final class BusReach extends VerticleBase {
                 + " and open that port, or correct cluster.host; behind a router, forward the port and pass --advertise-addr.";
     }
 
-    /** Fails if the peer is of a version that does not dial back. */
+    /** Fails if the peer has no secret, or no event bus. */
     public static Future<Frame.DialedBack> askToDial(PeerConnection peer, Endpoint address) {
         return peer.ask(StreamKind.REACH, new Frame.DialBack(address), ASK_TIMEOUT)
                 .map(Frame.DialedBack.class::cast);

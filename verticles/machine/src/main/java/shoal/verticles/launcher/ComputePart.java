@@ -13,8 +13,8 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.model.Stage;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.Command;
+import shoal.codec.command.Result;
 import shoal.codec.wire.Overlays;
 import shoal.verticles.audit.AuditVerticle;
 import shoal.verticles.bus.BusAddresses;
@@ -176,24 +176,22 @@ final class ComputePart {
                 host.kernelsName(),
                 host.devices(),
                 host.speedMeter()::speeds,
-                () -> abilities(host),
+                () -> cacheOffer(host),
                 host::paging,
                 profile.compute().sparesBattery() ? new Battery()::isDischarging : () -> false,
                 inUse));
     }
 
     /** It reads the folders of prefixes, since commands add files there. */
-    private List<String> abilities(StageRegistry host) {
-        var all = new ArrayList<>(host.architectures());
+    private Result.KvCacheOffer cacheOffer(StageRegistry host) {
         try {
-            caches.store().modelsInF16().stream()
-                    .map(Abilities::f16Prefixes)
+            return host.cacheOffer(caches.store().modelsInF16().stream()
                     .limit(MOST_MODELS_WITH_PREFIXES)
-                    .forEach(all::add);
+                    .toList());
         } catch (IOException unreadable) {
             LOG.debug("no prefix can serve: {}", unreadable.toString());
+            return host.cacheOffer(List.of());
         }
-        return all;
     }
 
     /**

@@ -3,7 +3,6 @@ package shoal.verticles.launcher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
@@ -18,7 +17,6 @@ import shoal.verticles.machine.settings.TemplateFile;
  * @param isDefault whether it takes the streams and envelopes that name no model
  * @param warmsUp false where a request waits already
  * @param generators the swarm's models that generate text
- * @param hasOlderMembers whether a member that computes is known to run 0.5 or earlier, also while it is off
  */
 public record CoordinatorConfig(
         Profile profile,
@@ -26,8 +24,7 @@ public record CoordinatorConfig(
         ModelOrigin origin,
         boolean isDefault,
         boolean warmsUp,
-        Supplier<List<Frame.FileEntry>> generators,
-        BooleanSupplier hasOlderMembers) {
+        Supplier<List<Frame.FileEntry>> generators) {
     ModelPreset withOwnTemplate() throws IOException {
         String file = profile.coordinator().chatTemplate();
         return file == null ? preset : preset.withChatTemplate(TemplateFile.read(Path.of(file)));

@@ -43,8 +43,7 @@ public final class LocalCoordinators {
     /** That of the coordinator's role. */
     void start(Profile profile) throws IOException {
         start(
-                new CoordinatorConfig(
-                        profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of, () -> false),
+                new CoordinatorConfig(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of),
                 new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(
@@ -65,14 +64,7 @@ public final class LocalCoordinators {
         CommandBus bus = process.bus().ofCoordinator(isFirst ? 0 : ++indexes);
         var coordinator = new CoordinatorVerticle(environment, quic, bus, wish.profile(), wish.withOwnTemplate())
                 .tracedBy(tracer)
-                .inMachine(
-                        wish.origin(),
-                        wish.generators(),
-                        wish.hasOlderMembers(),
-                        task,
-                        wish.warmsUp(),
-                        listener,
-                        groups);
+                .inMachine(wish.origin(), wish.generators(), task, wish.warmsUp(), listener, groups);
         List<String> deployments = List.of(
                 process.deploy(new Sleepers(quic, bus, wish.profile().cluster().name())),
                 process.deploy(quic.beside(coordinator)));

@@ -25,6 +25,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.bus.BusAddresses;
@@ -226,7 +227,7 @@ public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
                 profile.cluster().name(),
                 secret,
                 software,
-                QuicEndpoint.PROTOCOL,
+                Protocol.CURRENT,
                 membership.admission(),
                 environment.localSecret());
     }

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.Kernels;
+import shoal.codec.command.Result;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
@@ -182,7 +183,7 @@ final class MachineVerticles {
                 "none",
                 List.of(),
                 List::of,
-                List::of,
+                () -> Result.KvCacheOffer.NONE,
                 () -> null,
                 () -> false,
                 () -> false);

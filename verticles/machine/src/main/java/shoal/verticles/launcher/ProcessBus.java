@@ -120,7 +120,7 @@ final class ProcessBus {
     private void attach(
             Machine.Running process, QuicCommandTransport streams, ClusteredEventBus joined, OwnAddresses.Choice own) {
         QuicEndpoint quic = process.peers();
-        process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus, LOG::warn));
+        process.deploy(new BusReach(quic, profile.cluster(), role, joined.busAddress(), streams::bypassBus));
         quic.askForBus();
         quic.tellBusMembers(joined::members);
         joined.onMemberLost(

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
 import shoal.codec.relay.RelayBudget;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerNetwork;
@@ -65,7 +65,8 @@ public final class RelaySetup {
             if (each.peer() == null && !AddressScopes.namesThisMachine(each) && !named.contains(each)) {
                 kept.add(peers.connect(each)
                         .timeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
-                        .map(peer -> peer.has(Feature.RELAY) && !AddressScopes.namesThisMachine(peer.remote()))
+                        .map(peer ->
+                                peer.info().takes(StreamKind.RELAY) && !AddressScopes.namesThisMachine(peer.remote()))
                         .otherwise(true)
                         .map(offers -> offers ? List.of(each) : List.of()));
             }

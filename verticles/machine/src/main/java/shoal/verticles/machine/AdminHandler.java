@@ -179,7 +179,7 @@ final class AdminHandler extends VerticleBase {
 
     private Future<String> int8Obstacle(Hash256 model) {
         var members = new MemberNodes(
-                book, new NodeCommandClient(node.bus(), node.peers().nodeId(), () -> false));
+                book, new NodeCommandClient(node.bus(), node.peers().nodeId()));
         return members.ask()
                 .map(all -> members.cacheChoice(CacheSetting.DEFAULT, all).obstacle(model));
     }

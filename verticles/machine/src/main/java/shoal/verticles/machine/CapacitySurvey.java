@@ -74,15 +74,12 @@ record CapacitySurvey(Machine.Running node, IntSupplier threads, LocalSwarmRecor
                 .timeout(CALL_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(peer -> new MemberOrder.Capacity(types)
                         .sendTo(peer, types.isEmpty() ? CALL_TIMEOUT : MEASURING_TIMEOUT)
-
-                        // An older Shoal refuses the order, but tells the owner and the standby its memory.
-                        .recover(_ -> capabilities(id))
                         .compose(told -> RoundTripProbe.measure(peer).map(told::withRoundTrip)));
     }
 
     private Future<Reply.Capacity> own(List<String> types) {
 
-        return capabilities(book.machine()).compose(told -> {
+        return capabilities().compose(told -> {
             var speeds = new LinkedHashMap<String, Long>();
             return Future.all(Stream.of(GgmlType.values())
                             .map(GgmlType::name)
@@ -95,7 +92,8 @@ record CapacitySurvey(Machine.Running node, IntSupplier threads, LocalSwarmRecor
         });
     }
 
-    private Future<Reply.Capacity> capabilities(NodeId id) {
+    private Future<Reply.Capacity> capabilities() {
+        NodeId id = book.machine();
         var request = new Envelope.Request(
                 UUID.randomUUID().toString(), book.machine().toHex(), id.toHex(), new Command.GetCapabilities());
         return node.bus()

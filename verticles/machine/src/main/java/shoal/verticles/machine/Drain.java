@@ -110,7 +110,7 @@ final class Drain {
                 .otherwise(Math.max(inPipelines, lastReported(swarm, onlyHere)));
     }
 
-    /** Stands in for a coordinator that replies late. The machines' reports lack the answers of roles and of older versions. */
+    /** Stands in for a coordinator that replies late. The machines' reports lack the answers of roles . */
     private static int lastReported(SwarmPicture swarm, List<String> onlyHere) {
         return swarm.loads().stream()
                 .filter(load -> load.nodes().contains(swarm.self()) || onlyHere.contains(load.file()))

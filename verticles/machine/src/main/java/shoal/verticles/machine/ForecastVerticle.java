@@ -51,7 +51,7 @@ final class ForecastVerticle extends VerticleBase {
         this.bus = bus;
         this.book = book;
         this.coordinations = coordinations;
-        commands = new NodeCommandClient(bus, peers.nodeId(), () -> false);
+        commands = new NodeCommandClient(bus, peers.nodeId());
         members = new MemberNodes(book, commands);
     }
 
@@ -137,7 +137,7 @@ final class ForecastVerticle extends VerticleBase {
             return Future.succeededFuture(Map.of());
         }
         List<Result.Capabilities> able =
-                all.stream().filter(node -> model.needs().unfit(node).isEmpty()).toList();
+                all.stream().filter(node -> model.whyUnfit(node).isEmpty()).toList();
         PlacementService placer = placer(wish, model, all);
         int sequences = Objects.requireNonNullElse(wish.profile().coordinator().placedForOrNull(), 1);
         return placer.plan(model, able, sequences, false, false)

@@ -46,7 +46,7 @@ final class MachineWarnings {
         node.bus().answerLocally(BusAddresses.WARNINGS, _ -> own(() -> false));
     }
 
-    /** Those of this machine, and of the members that are connected. An earlier Shoal tells none. */
+    /** Those of this machine, and of the members that are connected.  */
     Future<List<Reply.Warning>> ofMembers(Reply.Roster roster) {
         return node.peers().connected().compose(connected -> {
             List<Future<List<Reply.Warning>>> asked = roster.members().stream()
@@ -80,6 +80,9 @@ final class MachineWarnings {
     private Future<Reply.Warnings> ask(Reply.Roster roster, Reply.Member member, List<PeerConnection> connected) {
         if (member.name().equals(roster.machine())) {
             return own(() -> hasLostLocalNetwork(roster, LocalNetworkPermission::isRefused));
+        }
+        if (member.mustUpgrade()) {
+            return Future.succeededFuture(new Reply.Warnings(List.of(member.versionWarning())));
         }
         return connected.stream()
                 .filter(peer -> Boolean.TRUE.equals(member.online())

@@ -30,7 +30,7 @@ record MemberNodes(LocalSwarmRecords book, NodeCommandClient commands) {
     }
 
     KvCacheTypeSelector cacheChoice(String setting, List<Result.Capabilities> nodes) {
-        var cache = new KvCacheTypeSelector(setting, book::hasOlderNodes);
+        var cache = new KvCacheTypeSelector(setting);
         nodes.forEach(cache::heard);
         return cache;
     }

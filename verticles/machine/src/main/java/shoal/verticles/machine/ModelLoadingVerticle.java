@@ -22,10 +22,8 @@ import shoal.codec.residency.Loadable;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Runner;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
-import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.inferencestage.NodeMemoryBudget;
@@ -55,7 +53,7 @@ final class ModelLoadingVerticle extends VerticleBase {
     private volatile Inventory inventory = Inventory.NONE;
     private ResidencyInput.@Nullable Swarm known;
     private Runnable stopListening = () -> {};
-    private volatile boolean hasOlderMachines;
+    private volatile boolean hasRoleCoordinators;
 
     @FunctionalInterface
     interface Coordinations {
@@ -81,11 +79,11 @@ final class ModelLoadingVerticle extends VerticleBase {
         vertx.setPeriodic(GARBAGE_MILLIS, _ -> collectGarbage());
         bus.listen(BusAddresses.DECISIONS, this::carryOut);
         bus.listen(BusAddresses.RUNNERS, runners -> runners.forEach(layers::learn));
-        peers.onPeer(_ -> lookAtVersions());
-        peers.onPeerLost(_ -> lookAtVersions());
+        peers.onPeer(_ -> lookAtRoles());
+        peers.onPeerLost(_ -> lookAtRoles());
         stopListening = book.models().onChange(this::look);
         look();
-        lookAtVersions();
+        lookAtRoles();
         return Future.succeededFuture();
     }
 
@@ -145,17 +143,14 @@ final class ModelLoadingVerticle extends VerticleBase {
                         : Objects.requireNonNull(model.facts()).digest(),
                 model.facts() instanceof ModelFacts facts ? facts.sizeBytes() : 0,
                 model.kept(),
-                model.kept() && hasOlderMachines);
+                model.kept() && hasRoleCoordinators);
     }
 
-    private void lookAtVersions() {
+    private void lookAtRoles() {
         peers.connected().onSuccess(all -> {
-            hasOlderMachines = all.stream()
-                    .anyMatch(peer -> !peer.has(Feature.RESIDENCY)
-                            && peer.role() != Role.CLIENT
-                            && (peer.has(Feature.MEMBERS) && peer.right().includes(Right.ASK)
-                                    || peer.isCoordinatorOf(
-                                            book.roster().charter().cluster())));
+            hasRoleCoordinators = all.stream()
+                    .anyMatch(peer -> !peer.info().isMachine(Right.ASK)
+                            && peer.isCoordinatorOf(book.roster().charter().cluster()));
             look();
         });
     }
@@ -199,7 +194,7 @@ final class ModelLoadingVerticle extends VerticleBase {
                     coordinators.start(coordinations.of(model), task, listener);
                 } catch (IOException | RuntimeException failure) {
                     LOG.error("{} cannot be coordinated here: {}", model.name(), failure.getMessage());
-                    listener.accept(new Runner(Runner.State.NOT_FOUND, null, null, false, false, List.of(), List.of()));
+                    listener.accept(Runner.withoutModel(Runner.State.NOT_FOUND, null));
                 }
             });
         }

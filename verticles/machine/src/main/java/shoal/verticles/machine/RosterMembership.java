@@ -294,8 +294,7 @@ public abstract sealed class RosterMembership implements Membership permits Owne
                         .limit(1)
                         .allMatch(first -> first.file().equals(model.file())),
                 model.kept(),
-                book.models()::generators,
-                book::hasOlderNodes);
+                book.models()::generators);
     }
 
     private void follow(CommandBus bus) {

@@ -89,7 +89,8 @@ final class SwarmView {
         return peers.connected()
                 .map(connected -> RecordReplies.roster(book, member -> {
                     NodeId id = member.id();
-                    boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON;
+                    boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON
+                            || book.versions().runsOther(id);
                     PeerConnection link = connected.stream()
                             .filter(peer -> peer.id().equals(id) && peer.role() != Role.CLIENT)
                             .findFirst()
@@ -130,7 +131,7 @@ final class SwarmView {
         return answers(swarm).map(ModelStatus::read);
     }
 
-    /** {@code status --json} passes them on whole, also the fields of a later version. */
+    /** {@code status --json} passes them on whole. */
     private Future<List<JsonNode>> answers(SwarmPicture swarm) {
         List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
         return onLoop(() ->

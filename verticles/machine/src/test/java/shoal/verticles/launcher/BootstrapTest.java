@@ -8,6 +8,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.identity.Identity;
@@ -25,7 +26,7 @@ class BootstrapTest {
     @Test
     void oneThatKnowsNoClusterYetIsAskedAgain() throws Exception {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), Role.RENDEZVOUS, "test", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint("127.0.0.1", 0), List.of(), Role.RENDEZVOUS, "test", null, "test", Protocol.CURRENT);
         QuicEndpoint rendezvous = BlockingWait.await(QuicEndpoint.open(vertx, Identity.create(), settings));
         List<Endpoint> members = List.of(new Endpoint("127.0.0.1", 5701));
         rendezvous.onPeer(_ -> rendezvous.tellBusMembers(() -> members));

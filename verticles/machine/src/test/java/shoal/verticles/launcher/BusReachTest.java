@@ -1,8 +1,6 @@
 package shoal.verticles.launcher;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -23,6 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
@@ -40,7 +39,6 @@ class BusReachTest {
     Path directory;
 
     private final Vertx vertx = Vertx.vertx();
-    private final BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
 
     /** It holds a port on which nobody listens. */
     private final Socket deaf = new Socket();
@@ -48,7 +46,6 @@ class BusReachTest {
     private Endpoint shut;
     private Endpoint open;
     private Profile profile;
-    private boolean bypasses;
     private final BlockingQueue<String> bypassed = new LinkedBlockingQueue<>();
 
     @BeforeEach
@@ -85,42 +82,20 @@ class BusReachTest {
                                 "shoal",
                                 file == null ? null : ClusterSecret.read(Path.of(file)),
                                 "test",
-                                QuicEndpoint.PROTOCOL))
+                                Protocol.CURRENT))
                 .await();
         endpoint.tellBusMembers(() -> List.of(open));
         vertx.deployVerticle(new BusReach(
-                        endpoint,
-                        profile.cluster(),
-                        role,
-                        bus,
-                        peer -> bypasses && bypassed.add(role + " with " + peer.role()),
-                        text -> warnings.add(role + ": " + text)))
+                        endpoint, profile.cluster(), role, bus, peer -> bypassed.add(role + " with " + peer.role())))
                 .await();
         return endpoint;
     }
 
     @Test
-    void bothSidesWarnOnceWithAddressAndKey() throws Exception {
-        PeerConnection coordinator = member(Role.NODE, shut)
-                .connect(member(Role.COORDINATOR, open).bound())
-                .await();
-        for (String start : List.of("COORDINATOR: the event bus of node", "NODE: coordinator")) {
-            String warning = warnings.take();
-            assertTrue(
-                    warning.startsWith(start) && warning.contains("TCP " + shut) && warning.contains("cluster.busPort"),
-                    warning);
-        }
-        assertFalse(BusReach.askToDial(coordinator, shut).await().failure().isEmpty());
-        assertNull(warnings.peek());
-    }
-
-    @Test
-    void bothSidesTurnToQuicWhereTheyCan() throws Exception {
-        bypasses = true;
+    void bothSidesTurnToQuic() throws Exception {
         member(Role.NODE, shut).connect(member(Role.COORDINATOR, open).bound()).await();
         assertEquals(
                 List.of("COORDINATOR with NODE", "NODE with COORDINATOR"), List.of(bypassed.take(), bypassed.take()));
-        assertNull(warnings.peek());
     }
 
     @Test

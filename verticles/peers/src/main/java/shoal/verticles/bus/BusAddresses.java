@@ -172,15 +172,13 @@ public final class BusAddresses {
     public static final Topic<DhtMessage.Withdraw> WITHDRAW = new Topic<>("local.withdraw");
 
     /** The shard loader answers. */
-    public static final Ask<StageMessage.WithCache<Command.LoadShard>, Result.ShardReady> LOAD_SHARD =
-            new Ask<>("local.load-shard");
+    public static final Ask<Command.LoadShard, Result.ShardReady> LOAD_SHARD = new Ask<>("local.load-shard");
 
     /** The shard loader answers. */
     public static final Ask<Command.UnloadShard, Result.ShardDropped> UNLOAD_SHARD = new Ask<>("local.unload-shard");
 
     /** The inference stage answers. */
-    public static final Ask<StageMessage.WithCache<Command.ExecuteTask>, Result.TaskAccepted> EXECUTE_TASK =
-            new Ask<>("local.execute-task");
+    public static final Ask<Command.ExecuteTask, Result.TaskAccepted> EXECUTE_TASK = new Ask<>("local.execute-task");
 
     /** The inference stage answers. */
     public static final Ask<Command.Trace, Result.Receipts> TRACE = new Ask<>("local.trace");

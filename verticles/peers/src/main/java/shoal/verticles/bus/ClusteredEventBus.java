@@ -2,7 +2,9 @@ package shoal.verticles.bus;
 
 import com.hazelcast.cluster.MembershipEvent;
 import com.hazelcast.cluster.MembershipListener;
+import com.hazelcast.config.ClassFilter;
 import com.hazelcast.config.Config;
+import com.hazelcast.config.JavaSerializationFilterConfig;
 import com.hazelcast.config.MapConfig;
 import com.hazelcast.config.MultiMapConfig;
 import com.hazelcast.config.ServerSocketEndpointConfig;
@@ -30,7 +32,6 @@ import io.vertx.core.net.PemKeyCertOptions;
 import io.vertx.core.net.PemTrustOptions;
 import io.vertx.spi.cluster.hazelcast.HazelcastClusterManager;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
@@ -50,8 +51,6 @@ public final class ClusteredEventBus {
     private static final int BACKUPS = 3;
 
     private static final String TOKEN = "shoal.token";
-    /** The token of a secret's text. Earlier versions check only {@link #TOKEN}, which is that of the file's bytes. */
-    private static final String TEXT_TOKEN = "shoal.token.text";
 
     private static final String NODE = "shoal.node";
 
@@ -147,10 +146,14 @@ public final class ClusteredEventBus {
         config.getMemberAttributeConfig().setAttribute(NODE, settings.self().toHex());
         if (settings.secret() != null) {
             config.getMemberAttributeConfig()
-                    .setAttribute(TOKEN, settings.secret().readings().getLast().joinToken(settings.name()))
-                    .setAttribute(TEXT_TOKEN, settings.secret().joinToken(settings.name()));
+                    .setAttribute(TOKEN, settings.secret().joinToken(settings.name()));
         }
         config.getSerializationConfig().setJavaSerializationFilterConfig(DeserializationAllowList.javaFilter());
+        // The bus uses no Compact records, which would fill the fields of any class that they name.
+        config.getSerializationConfig()
+                .getCompactSerializationConfig()
+                .setZeroConfigFilter(
+                        new JavaSerializationFilterConfig().setBlacklist(new ClassFilter().addPrefixes("")));
         // A port for members alone. The usual one also takes clients, who need only the cluster's name.
         var network = new ServerSocketEndpointConfig();
         config.getAdvancedNetworkConfig().setEnabled(true).setMemberEndpointConfig(network);
@@ -182,10 +185,7 @@ public final class ClusteredEventBus {
         options.setClusterPublicHost(settings.publicHost());
         if (settings.secret() != null) {
             var credentials = settings.secret().busCredentials();
-            var trusted = new PemTrustOptions();
-            for (ClusterSecret reading : settings.secret().readings()) {
-                trusted.addCertValue(Buffer.buffer(reading.busCredentials().certificatePem()));
-            }
+            var trusted = new PemTrustOptions().addCertValue(Buffer.buffer(credentials.certificatePem()));
             options.setSsl(true)
                     .setTrustAll(false)
                     .setClientAuth(ClientAuth.REQUIRED)
@@ -260,7 +260,7 @@ public final class ClusteredEventBus {
         @Override
         public NodeExtension createNodeExtension(Node node) {
             return new DefaultNodeExtension(node) {
-                /** As Hazelcast's own but for the schemas and the loader. The configuration's loader would become its threads' too. */
+                /** As Hazelcast's own but for the loader. The configuration's loader would become its threads' too. */
                 @Override
                 public InternalSerializationService createSerializationService() {
                     return new DefaultSerializationServiceBuilder()
@@ -269,7 +269,7 @@ public final class ClusteredEventBus {
                             .setManagedContext(new HazelcastManagedContext(node.hazelcastInstance, null))
                             .setPartitioningStrategy(new DefaultPartitioningStrategy())
                             .setHazelcastInstance(node.hazelcastInstance)
-                            .setSchemaService(new CompactRefusal())
+                            .setSchemaService(node.getSchemaService())
                             .setNotActiveExceptionSupplier(HazelcastInstanceNotActiveException::new)
                             .setVersionedSerializationEnabled(true)
                             .setClusterVersionAware(new CodebaseClusterVersionAware())
@@ -281,11 +281,8 @@ public final class ClusteredEventBus {
                     super.validateJoinRequest(message);
                     ClusterSecret secret = settings.secret();
                     if (secret != null && message instanceof JoinRequest request) {
-                        Map<String, String> shown = request.getAttributes();
-                        if (secret.readings().stream()
-                                .map(reading -> reading.joinToken(settings.name()))
-                                .noneMatch(token ->
-                                        token.equals(shown.get(TOKEN)) || token.equals(shown.get(TEXT_TOKEN)))) {
+                        if (!secret.joinToken(settings.name())
+                                .equals(request.getAttributes().get(TOKEN))) {
                             throw new SecurityException(
                                     "the cluster's secret is missing or another one. Set cluster.secretFile to a copy of the cluster's file.");
                         }

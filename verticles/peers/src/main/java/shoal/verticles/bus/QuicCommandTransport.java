@@ -19,7 +19,6 @@ import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
@@ -64,17 +63,11 @@ public final class QuicCommandTransport extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    /**
-     * Stops using the bus with a member whose TCP ports, or ours, are shut.
-     *
-     * @return whether the peer takes envelopes over QUIC instead
-     */
-    public boolean bypassBus(PeerConnection peer) {
-        boolean able = peer.protocol() != Protocol.V1;
-        if (able && bypassed.add(peer.id())) {
+    /** Stops using the bus with a member whose TCP ports, or ours, are shut. */
+    public void bypassBus(PeerConnection peer) {
+        if (bypassed.add(peer.id())) {
             greet(peer);
         }
-        return able;
     }
 
     /** The bus has brought no answer. After a member has slept, Hazelcast may stay split, or merge without the bus's records of it. So a member that answers by QUIC is asked that way from now on. The failed request is not repeated, since it may have arrived. */
@@ -106,10 +99,7 @@ public final class QuicCommandTransport extends VerticleBase {
                         vertx.setTimer(UNREACHABLE_FOR.toMillis(), _ -> unreachable.remove(to));
                     }
                 })
-                .compose(peer -> peer.protocol() == Protocol.V1
-                        ? Future.<Frame>failedFuture(
-                                "it takes commands only by the event bus, of which it is no member here")
-                        : peer.ask(StreamKind.COMMAND, new Frame.Envelope(envelope), timeout))
+                .compose(peer -> peer.ask(StreamKind.COMMAND, new Frame.Envelope(envelope), timeout))
                 .timeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .map(reply -> ((Frame.Envelope) reply).json())
                 .recover(failure -> Future.failedFuture(
@@ -132,7 +122,7 @@ public final class QuicCommandTransport extends VerticleBase {
 
     /** Only coordinators listen to broadcasts. */
     private void tell(PeerConnection peer, String envelope) {
-        if (peer.isCoordinatorOf(cluster) && peer.protocol() != Protocol.V1 && carries(peer.id())) {
+        if (peer.isCoordinatorOf(cluster) && carries(peer.id())) {
             peer.open(StreamKind.COMMAND)
                     .compose(stream -> stream.onFrame(_ -> stream.reset())
                             .send(new Frame.Envelope(envelope))

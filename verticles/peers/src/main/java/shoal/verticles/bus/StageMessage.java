@@ -40,15 +40,19 @@ public interface StageMessage {
             }
         }
 
-        /** @param files where these overlays lie */
-        public OpenStage with(Overlays others, List<Path> files) {
-            return new OpenStage(file, piecesRoot, infoHash, layers, shardId, here, coming, others, files, int8Cache);
-        }
-
-        /** As {@link WithCache#int8}. */
-        public OpenStage withInt8Cache(boolean int8) {
+        /** With the command's overlays and its wish for the KV cache. @param files where these overlays lie */
+        public OpenStage as(Command.LoadShard load, List<Path> files) {
             return new OpenStage(
-                    file, piecesRoot, infoHash, layers, shardId, here, coming, overlays, overlayFiles, int8);
+                    file,
+                    piecesRoot,
+                    infoHash,
+                    layers,
+                    shardId,
+                    here,
+                    coming,
+                    load.overlays(),
+                    files,
+                    load.int8Cache());
         }
 
         /** Tasks name the stage by this, or by {@link #stageInfoHash}. */
@@ -118,7 +122,4 @@ public interface StageMessage {
 
     /** @param int8 whether its stages are to compute with an int8 KV cache, whichever the swarm uses */
     record AskWholeModel(Hash256 model, boolean int8) {}
-
-    /** @param int8 whether the command's sender asks for an int8 KV cache, which counts where compute.cache is auto */
-    record WithCache<C extends Command>(C command, boolean int8) {}
 }

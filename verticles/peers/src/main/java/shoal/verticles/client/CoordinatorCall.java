@@ -28,7 +28,6 @@ import shoal.codec.serving.AnswerOwner.Input;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
@@ -76,8 +75,8 @@ final class CoordinatorCall {
     /** What happens if the first coordinator refuses; null once it is known that another may go on. */
     private @Nullable Consumer<PeerRefusedException> refused;
 
-    /** The root of the first coordinator's model; null if its version does not tell. */
-    private @Nullable Hash256 model;
+    /** The root of the first coordinator's model. */
+    private Hash256 model = Hash256.ZERO;
 
     /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
     private Frame.@Nullable Generate request;
@@ -151,15 +150,13 @@ final class CoordinatorCall {
         });
         telling = null;
         reach(named.get(index))
-                .compose(peer -> learnOthers(peer)
-                        .compose(_ -> peer.has(Feature.TAKEOVER) ? duty(peer) : Future.succeededFuture())
-                        .map(duty -> own(peer.id(), duty, next)))
+                .compose(peer -> learnOthers(peer).compose(_ -> duty(peer)).map(duty -> own(peer.id(), duty, next)))
                 .onFailure(next::accept);
     }
 
-    private NodeId own(NodeId first, Frame.@Nullable OnDuty duty, Consumer<Throwable> next) {
-        boolean follows = duty != null && (duty.duty() == Duty.STANDING_BY || duty.duty() == Duty.TAKING_OVER);
-        model = duty == null ? null : duty.model();
+    private NodeId own(NodeId first, Frame.OnDuty duty, Consumer<Throwable> next) {
+        boolean follows = duty.duty() == Duty.STANDING_BY || duty.duty() == Duty.TAKING_OVER;
+        model = duty.model();
         refused = follows ? null : next::accept;
         if (!whole.future().isComplete()) {
             driver = new StateMachineDriver<>(
@@ -207,20 +204,10 @@ final class CoordinatorCall {
         if (own == null || request != null) {
             return Future.succeededFuture(Objects.requireNonNullElse(request, original));
         }
-        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), TIMEOUT).transform(answer -> {
-            if (isNotReady(answer.cause())) {
-                return Future.failedFuture(answer.cause());
-            }
-            // An older coordinator does not know the question and resets the stream.
-            return Future.succeededFuture(
-                    answer.result() instanceof Frame.SamplingDefaults(SamplingValues recommended)
-                            ? original.withSampling(own.over(recommended).applyTo(original.sampling()))
-                            : original);
-        });
-    }
-
-    private static boolean isNotReady(@Nullable Throwable failure) {
-        return failure instanceof PeerRefusedException refusal && refusal.code() == ErrorCode.NOT_READY;
+        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), TIMEOUT)
+                .map(Frame.SamplingDefaults.class::cast)
+                .map(defaults ->
+                        original.withSampling(own.over(defaults.recommended()).applyTo(original.sampling())));
     }
 
     /** The cluster's other coordinators, as the first one knows them. */
@@ -255,20 +242,11 @@ final class CoordinatorCall {
         return peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), TIMEOUT).map(Frame.OnDuty.class::cast);
     }
 
-    /** Where a model's root is not told, only the tokens that a coordinator repeats show that it has the same. So there must be some. */
     private Future<Input<Frame>> ask(PeerConnection peer) {
-        if (peer.has(Feature.TAKEOVER)) {
-            return duty(peer)
-                    .onSuccess(this::tellAwaited)
-                    .map(told -> new Input.Replied<>(
-                            peer.id(),
-                            (model == null ? !pieces.isEmpty() : model.equals(told.model())) ? told.duty() : null,
-                            told.reason()));
-        }
-        boolean counts = !pieces.isEmpty() || telling != null && telling.coordinator.equals(peer.id());
-        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), ASK_TIMEOUT)
-                .transform(answer -> Future.succeededFuture(new Input.Replied<>(
-                        peer.id(), !counts ? null : isNotReady(answer.cause()) ? Duty.STANDING_BY : Duty.SERVING, "")));
+        return duty(peer)
+                .onSuccess(this::tellAwaited)
+                .map(told ->
+                        new Input.Replied<>(peer.id(), model.equals(told.model()) ? told.duty() : null, told.reason()));
     }
 
     private void carryOut(Effect<Frame> effect) {
@@ -336,7 +314,6 @@ final class CoordinatorCall {
         private Frame.TokenContext context = new Frame.TokenContext(Provenance.NONE, SamplingState.START);
         private @Nullable String receipt;
         private int index;
-        private boolean isOlder;
         private boolean askingWhy;
         private boolean closed;
 
@@ -355,33 +332,21 @@ final class CoordinatorCall {
         private void ask(FrameStream opened, Frame.Generate asked, Progress progress) {
             stream = opened;
             PeerConnection peer = opened.peer();
-            isOlder = !peer.has(Feature.TAKEOVER);
             if (closed) {
                 opened.reset();
                 return;
             }
             opened.onFrame(this::hear)
                     .onClose(() -> broken(ErrorCode.LOST, peer + " went away before the answer was whole. Ask again."));
-            if (wantsReceipt && !peer.has(Feature.AUDIT)) {
-                hear(new Frame.Refused(
-                        ErrorCode.UNSUPPORTED, peer + " is too old to give receipts. Update Shoal there."));
-                return;
-            }
             if (wantsReceipt) {
                 opened.send(new Frame.WantReceipt());
             }
-            // An older coordinator has told no sampler's state with its tokens, so these are generated again.
-            if (!isOlder
-                    && (progress.tokens().isEmpty()
-                            || !progress.provenance().order().isEmpty())) {
-                index = progress.tokens().size();
-                opened.send(new Frame.Resume(progress));
-            }
+            index = progress.tokens().size();
+            opened.send(new Frame.Resume(progress));
             opened.send(asked).onSuccess(_ -> opened.end());
             sent = asked;
         }
 
-        /** A coordinator of an earlier version refuses the question, and is not asked again. */
         void askWhy() {
             if (askingWhy || started == null || stream == null || closed) {
                 return;
@@ -420,10 +385,8 @@ final class CoordinatorCall {
                             piece));
                 case Frame.Receipt(String json) -> receipt = json;
                 case Frame.GenerationDone _ -> feed(new Input.Ended<>(attempt, index, frame));
-                // An older coordinator that steps down says LOST.
                 case Frame.Refused(ErrorCode code, String message)
-                when refused != null || code == ErrorCode.NOT_READY || code == ErrorCode.LOST && isOlder ->
-                    broken(code, message);
+                when refused != null || code == ErrorCode.NOT_READY -> broken(code, message);
                 case Frame.Refused _ -> feed(new Input.Ended<>(attempt, -1, frame));
                 default -> broken(ErrorCode.MALFORMED, "the coordinator answered with " + frame.type() + ".");
             }
@@ -434,7 +397,7 @@ final class CoordinatorCall {
             if (closed) {
                 return;
             }
-            if (first == null || code == ErrorCode.LOST && model != null) {
+            if (first == null || code == ErrorCode.LOST) {
                 refused = null;
                 feed(new Input.Broken<>(attempt, message));
             } else {

@@ -36,7 +36,7 @@ public final class GenerateClient implements AutoCloseable {
      *
      * @param pieces what came with each token
      * @param receipt as JSON; null unless it was asked for
-     * @param exact false if machines that compute other bits took part; an older coordinator does not tell
+     * @param exact false if machines that compute other bits took part
      */
     public record Answer(
             List<Integer> promptTokens,

@@ -14,9 +14,7 @@ import java.security.PublicKey;
 import java.security.spec.ECPrivateKeySpec;
 import java.security.spec.ECPublicKeySpec;
 import java.time.Instant;
-import java.util.Arrays;
 import java.util.Date;
-import java.util.List;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.bouncycastle.asn1.ASN1Encodable;
@@ -36,7 +34,6 @@ import org.bouncycastle.jce.ECNamedCurveTable;
 import org.bouncycastle.jce.spec.ECNamedCurveParameterSpec;
 import org.bouncycastle.jce.spec.ECNamedCurveSpec;
 import org.bouncycastle.operator.ContentSigner;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.verticles.config.TextFile;
@@ -46,8 +43,7 @@ import shoal.verticles.config.TextFile;
  * token that Hazelcast checks when a member joins, and one key and certificate for the event bus's TLS: the same bytes on every
  * machine, since the signature is deterministic (RFC 6979).
  *
- * <p>A text is the same secret however an editor saved it. Earlier versions took the file's bytes, byte-order mark included, so such a
- * file has two {@linkplain #readings readings}, and a peer may know either.
+ * <p>A text is the same secret however an editor saved it.
  */
 public final class ClusterSecret {
     public static final int MIN_BYTES = 16;
@@ -59,11 +55,7 @@ public final class ClusterSecret {
 
     private final byte[] secret;
 
-    /** The file's bytes, where they differ from its text. */
-    private final @Nullable ClusterSecret verbatim;
-
-    private ClusterSecret(byte[] secret, @Nullable ClusterSecret verbatim) {
-        this.verbatim = verbatim;
+    private ClusterSecret(byte[] secret) {
         this.secret = secret;
     }
 
@@ -73,7 +65,7 @@ public final class ClusterSecret {
             throw new IllegalArgumentException("a cluster secret has " + MIN_BYTES + ".." + MAX_BYTES + " bytes, found "
                     + secret.length + ". Make one with: head -c 32 /dev/urandom | base64 > FILE");
         }
-        return new ClusterSecret(secret.clone(), null);
+        return new ClusterSecret(secret.clone());
     }
 
     /** Reads the secret; white space around it does not count. @throws IOException with cause and remedy */
@@ -87,11 +79,8 @@ public final class ClusterSecret {
         }
         try {
             byte[] saved = Files.readAllBytes(file);
-            ClusterSecret verbatim = of(strip(saved));
             byte[] text = strip(asPlainText(saved));
-            return text.length < MIN_BYTES || Arrays.equals(text, verbatim.secret)
-                    ? verbatim
-                    : new ClusterSecret(text, verbatim);
+            return of(text.length < MIN_BYTES ? strip(saved) : text);
         } catch (IllegalArgumentException tooShort) {
             throw new IOException("cluster.secretFile " + file + ": " + tooShort.getMessage(), tooShort);
         }
@@ -110,11 +99,6 @@ public final class ClusterSecret {
         }
     }
 
-    /** This secret, and then the one that earlier versions read from the same file, if it is another. */
-    public List<ClusterSecret> readings() {
-        return verbatim == null ? List.of(this) : List.of(this, verbatim);
-    }
-
     /** What only a holder of the secret can say on a connection between these two, in this direction. */
     public Hash256 proof(NodeId from, NodeId to) {
         return derive("shoal hello", from.hash().toBytes(), to.hash().toBytes());
@@ -131,10 +115,7 @@ public final class ClusterSecret {
                 .toHex();
     }
 
-    /**
-     * Key and certificate of the event bus as PEM. With two readings it is a chain: the first reading's certificate, and
-     * then its key signed by the second reading's. So a peer may trust either.
-     */
+    /** Key and certificate of the event bus as PEM. */
     public BusCredentials busCredentials() {
         try {
             ECNamedCurveParameterSpec curve = ECNamedCurveTable.getParameterSpec(CURVE);
@@ -157,11 +138,9 @@ public final class ClusterSecret {
                     name,
                     SubjectPublicKeyInfo.getInstance(publicKey.getEncoded()));
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));
-            var chain = new StringBuilder();
-            for (ClusterSecret issuer : readings()) {
-                chain.append(Identity.Pem.write(builder.build(new DeterministicSigner(issuer.busKey(curve), curve))));
-            }
-            return new BusCredentials(Identity.Pem.write(privateKey), chain.toString());
+            return new BusCredentials(
+                    Identity.Pem.write(privateKey),
+                    Identity.Pem.write(builder.build(new DeterministicSigner(scalar, curve))));
         } catch (GeneralSecurityException | IOException failure) {
             throw new IllegalStateException("this JDK makes no P-256 key", failure);
         }

@@ -23,7 +23,7 @@ import shoal.verticles.config.Home;
  * What the processes of one user on one machine share, and prove to each other in a swarm with invitations. A loopback address cannot
  * serve for that: other accounts have it too, and so has every peer behind a forwarder.
  *
- * <p>It is a {@link ClusterSecret} in a file, so an earlier version proves it when {@code cluster.secretFile} names that file. The file
+ * <p>It is a {@link ClusterSecret} in a file, so a role proves it when {@code cluster.secretFile} names that file. The file
  * lies in the user's home, since processes share neither a store nor a working directory; failing that, in the temporary directory.
  */
 public final class LocalSecret {

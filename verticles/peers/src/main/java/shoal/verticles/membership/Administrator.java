@@ -21,7 +21,6 @@ import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.peer.PeerConnection;
@@ -97,7 +96,7 @@ public final class Administrator {
         synchronized (book.rosters) {
             Roster before = book.administration().signedRoster();
             Roster next = before.with(change.apply(before.charter()));
-            // A roster of an earlier version lets only one member take over.
+            // A stored roster may let only one member take over.
             if (!next.charter().equals(before.charter()) || !next.members().equals(before.members())) {
                 book.rosters.decide(signed(next), ledger());
             }
@@ -123,15 +122,10 @@ public final class Administrator {
             Ledger.Redeemed redeemed = ledger().redeem(
                             wish,
                             applicant.id(),
-                            !applicant.has(Feature.TAKEOVER),
                             book.roster(),
                             book.clock().instant().getEpochSecond(),
                             ledger().serialFor(ticket, applicant.id()));
             if (!redeemed.roster().equals(book.roster())) {
-                if (byActs && !applicant.has(Feature.ADMINISTRATORS)) {
-                    throw new NotAdmittedException(
-                            "this swarm has administrators, which needs Shoal 0.4 or later. Update Shoal on this machine.");
-                }
                 if (book.administration().isAdministrator(applicant.id())) {
                     throw new NotAdmittedException("this machine is an administrator of the swarm.");
                 }
@@ -190,12 +184,6 @@ public final class Administrator {
             if (book.administration().wasDismissed(member)) {
                 throw new IllegalArgumentException(
                         member.name() + " has been an administrator before. Let it leave and join again first.");
-            }
-            if (!book.toUpgrade().isEmpty()) {
-                throw new IllegalArgumentException(
-                        "administrators need Shoal 0.4 or later on every machine. Upgrade and start "
-                                + book.toUpgrade().stream().map(Member::name).collect(Collectors.joining(", "))
-                                + ", or remove what is gone for good.");
             }
             book.rosters.decide(act(book.administration().appointment(member)), ledger());
             return member;

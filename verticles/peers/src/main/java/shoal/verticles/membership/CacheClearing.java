@@ -14,12 +14,12 @@ import shoal.codec.command.CommandException;
 import shoal.codec.member.Member;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
+import shoal.verticles.peer.OtherVersionException;
 import shoal.verticles.peer.PeerNetwork;
 
 /** Clears KV caches on all machines of a swarm. One event loop. */
@@ -32,7 +32,7 @@ public record CacheClearing(PeerNetwork peers, CommandBus bus, LocalSwarmRecords
     private enum Outcome {
         CLEARED,
         PENDING,
-        OLDER,
+        OTHER_VERSION,
         FAILED
     }
 
@@ -60,7 +60,7 @@ public record CacheClearing(PeerNetwork peers, CommandBus bus, LocalSwarmRecords
                 .map(_ -> new Reply.Cleared(
                         names(outcomes, Outcome.CLEARED),
                         names(outcomes, Outcome.PENDING),
-                        names(outcomes, Outcome.OLDER),
+                        names(outcomes, Outcome.OTHER_VERSION),
                         failed));
     }
 
@@ -104,10 +104,10 @@ public record CacheClearing(PeerNetwork peers, CommandBus bus, LocalSwarmRecords
     private Future<Outcome> tell(Member member) {
         return peers.connect(member.id())
                 .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
-                .compose(peer -> peer.has(ProtocolExtension.KV)
-                        ? bus.ask(BusAddresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED)
-                        : Future.succeededFuture(Outcome.OLDER))
-                .otherwise(Outcome.PENDING);
+                .compose(
+                        _ -> bus.ask(BusAddresses.EXCHANGE_RECORDS, member.id()).map(Outcome.CLEARED))
+                .otherwise(
+                        failure -> failure instanceof OtherVersionException ? Outcome.OTHER_VERSION : Outcome.PENDING);
     }
 
     private static List<String> names(Map<Member, Outcome> outcomes, Outcome wanted) {

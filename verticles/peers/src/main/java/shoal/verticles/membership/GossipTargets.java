@@ -17,11 +17,11 @@ public final class GossipTargets {
 
     /**
      * The members that keep no records of the DHT: in a large swarm, all but the controllers. Otherwise each lookup would open twenty
-     * connections. A machine of Shoal 0.5 may give its records to any member.
+     * connections.
      */
     public static Set<NodeId> dhtClients(LocalSwarmRecords book, Set<NodeId> connected) {
         List<Member> members = book.roster().members();
-        if (!book.roster().isLarge() || book.hasOlderNodes()) {
+        if (!book.roster().isLarge()) {
             return Set.of();
         }
         ControlPlane plane = controlPlane(book, connected);

@@ -25,11 +25,11 @@ import shoal.codec.member.SwarmRecords;
 import shoal.codec.models.ModelList;
 import shoal.codec.residency.Inventory;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.migration.RoleStoreMigration;
 import shoal.verticles.peer.PeerAuthorizer;
 import shoal.verticles.peer.PeerRefusedException;
 
@@ -75,8 +75,9 @@ public final class LocalSwarmRecords {
         admitter = file.membership().signer();
         membership = Membership.open(file.membership(), file.administration().hasActs() ? admitter : file.owner());
         Identity key = machineKey(store);
-        boolean isMoving = !key.nodeId().equals(membership.machine()) && Files.exists(rendezvousKey(store));
-        machine = isMoving ? Identity.loadOrCreate(rendezvousKey(store)) : key;
+        boolean isMoving =
+                !key.nodeId().equals(membership.machine()) && Files.exists(RoleStoreMigration.rendezvousKey(store));
+        machine = isMoving ? Identity.loadOrCreate(RoleStoreMigration.rendezvousKey(store)) : key;
         if (!membership.machine().equals(machine.nodeId())) {
             throw new MalformedException("it belongs to another key than node/identity.pem beside it");
         }
@@ -105,10 +106,6 @@ public final class LocalSwarmRecords {
     /** The key that a membership names. The owner's also signs for the swarm. */
     public static Identity machineKey(Path store) throws IOException {
         return Identity.loadOrCreate(files(store).resolve("identity.pem"));
-    }
-
-    static Path rendezvousKey(Path store) {
-        return store.resolve("rendezvous").resolve("identity.pem");
     }
 
     /** Empty if the store belongs to no swarm. */
@@ -186,7 +183,7 @@ public final class LocalSwarmRecords {
         return folder.path();
     }
 
-    /** The id of the machine that founded the swarm, also once that is removed. If that runs an earlier version, it is that of its rendezvous. */
+    /** The id of the machine that founded the swarm, also once that is removed. In a store of Shoal 0.2, it is that of its rendezvous. */
     public NodeId owner() {
         return opened.owner();
     }
@@ -231,23 +228,6 @@ public final class LocalSwarmRecords {
 
     public MemberVersions versions() {
         return versions;
-    }
-
-    /** The members that keep the swarm from having administrators, until they are upgraded or met again. */
-    public List<Member> toUpgrade() {
-        return roster().members().stream()
-                .filter(member -> !administration().hasActs()
-                        && !member.id().equals(machine())
-                        && !versions.has(member.id(), Capability.ADMINISTRATORS))
-                .toList();
-    }
-
-    /** Whether a member that computes lacked {@link Capability#INT8_CACHE} when it was last met. */
-    public boolean hasOlderNodes() {
-        return roster().members().stream()
-                .anyMatch(member -> member.right().includes(Right.COMPUTE)
-                        && !member.id().equals(machine())
-                        && versions.lacks(member.id(), Capability.INT8_CACHE));
     }
 
     /** This machine's name in the roster. */
@@ -301,24 +281,13 @@ public final class LocalSwarmRecords {
             }
 
             @Override
-            public List<Feature> features() {
-                return Stream.of(
-                                Feature.MODELS,
-                                Feature.CARDS,
-                                Feature.RESIDENCY,
-                                Feature.MACHINE,
-                                Feature.RENDEZVOUS,
-                                Feature.PEOPLE,
-                                Feature.ENTRANCE,
-                                Feature.RECORDS)
-                        .filter(feature -> (isMachine || feature == Feature.PEOPLE && key.equals(machine()))
-                                && switch (feature) {
-                                    case RESIDENCY, PEOPLE, ENTRANCE -> right().includes(Right.ASK);
-                                    case MACHINE -> right().includes(Right.COMPUTE);
-                                    case RENDEZVOUS -> isOwner();
-                                    default -> true;
-                                })
-                        .toList();
+            public Right machineRight() {
+                return isMachine ? right() : Right.GUEST;
+            }
+
+            @Override
+            public boolean isRendezvous() {
+                return isMachine && isOwner();
             }
 
             @Override
@@ -364,7 +333,7 @@ public final class LocalSwarmRecords {
         return new Frame.RosterNews(records.toBytes(), clock.instant().getEpochSecond());
     }
 
-    /** Takes up the roster of a guest, an inviter or an older peer. @throws MalformedException if it is not of this swarm */
+    /** Takes up the roster of a guest or an inviter. @throws MalformedException if it is not of this swarm */
     void consider(Frame.RosterNews news, ExchangePeer from) {
         hearTime(news.epochSeconds(), from);
         rosters.hear(RecordOfferCodec.join(Stream.of(news.signed())), from);

@@ -10,7 +10,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Feature;
 import shoal.verticles.peer.PeerConnection;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.json.JsonMapper;
@@ -19,13 +18,10 @@ import tools.jackson.databind.json.JsonMapper;
 public final class MemberVersions {
     private static final Logger LOG = LoggerFactory.getLogger(MemberVersions.class);
 
-    /** These call themselves 0.1.0, so they are known by what they can do. */
-    private static final String SECOND = "0.2";
-
-    private static final String THIRD = "0.3";
     private static final int MAX_CHARACTERS = 20;
 
     private final SwarmFolder folder;
+    private final Map<NodeId, PeerConnection> others = new ConcurrentHashMap<>();
     private final Map<String, String> byMachine = new ConcurrentHashMap<>();
 
     MemberVersions(SwarmFolder folder) {
@@ -43,26 +39,26 @@ public final class MemberVersions {
         }
     }
 
-    /** Empty if it has not been met since this machine was upgraded. */
+    /** Empty if it has not been met . */
     public String of(NodeId machine) {
         return byMachine.getOrDefault(machine.toHex(), "");
     }
 
-    /** False for a member that has not been met. */
-    public boolean has(NodeId machine, Capability capability) {
-        return !of(machine).isEmpty() && !lacks(machine, capability);
+    /** Whether the member is on, and cannot work with this machine until one of the two is upgraded. */
+    public boolean runsOther(NodeId machine) {
+        return others.get(machine) instanceof PeerConnection channel && channel.isOpen();
     }
 
-    /** False for a member that has not been met. */
-    public boolean lacks(NodeId machine, Capability capability) {
-        return capability.isLackedBy(of(machine));
+    /** As {@link #note}, for the connection with a member that runs another version. */
+    synchronized void noteOther(PeerConnection member) {
+        note(member);
+        others.put(member.id(), member);
     }
 
     /** It blocks if the version is news. */
     synchronized void note(PeerConnection member) {
-        String version = member.has(Feature.ADMINISTRATORS)
-                ? Bounds.abridge(member.software().replaceFirst("^shoal ", ""), MAX_CHARACTERS)
-                : member.has(Feature.TAKEOVER) ? THIRD : SECOND;
+        others.remove(member.id());
+        String version = Bounds.abridge(member.software().replaceFirst("^shoal ", ""), MAX_CHARACTERS);
         if (!version.equals(byMachine.put(member.id().toHex(), version))) {
             try {
                 folder.write(SwarmFolder.VERSIONS, JsonMapper.shared().writeValueAsBytes(new TreeMap<>(byMachine)));

@@ -27,7 +27,6 @@ import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -80,7 +79,6 @@ public final class MembershipVerticle extends VerticleBase {
     private final List<Runnable> subscriptions = new ArrayList<>();
     private boolean isUsageDue;
     private RecordExchange exchange;
-    private LegacyRecordMessages older;
     private PersonLinks links;
 
     @SuppressWarnings("NullAway.Init") // they need the verticle's context
@@ -94,8 +92,7 @@ public final class MembershipVerticle extends VerticleBase {
     @Override
     public Future<?> start() {
         exchange = new RecordExchange(context, book);
-        older = new LegacyRecordMessages(context, book);
-        links = new PersonLinks(peers, book, older);
+        links = new PersonLinks(peers, book);
         bus.answerLocally(BusAddresses.REDEEM_LINK, links::redeem);
         bus.answerLocally(
                 BusAddresses.EXCHANGE_RECORDS,
@@ -108,6 +105,17 @@ public final class MembershipVerticle extends VerticleBase {
             noteVersion(peer);
         });
         peers.connected().onSuccess(all -> all.forEach(this::noteVersion));
+        peers.onOtherVersions(new PeerNetwork.OtherVersions() {
+            @Override
+            public void met(PeerConnection machine) {
+                vertx.executeBlocking(Executors.callable(() -> book.versions().noteOther(machine)));
+            }
+
+            @Override
+            public void order(FrameStream stream, Frame.Order order) {
+                answer(stream, order);
+            }
+        });
         members = memberIds();
         right = book.right();
         told = Grants.of(book);
@@ -136,7 +144,7 @@ public final class MembershipVerticle extends VerticleBase {
         if (peer.role() != Role.CLIENT
                 && peer.right() != Right.GUEST
                 && !peer.id().equals(book.machine())
-                && peer.has(Feature.MEMBERS)) {
+                && peer.info().takes(StreamKind.MEMBERS)) {
             vertx.executeBlocking(Executors.callable(() -> book.versions().note(peer)));
         }
     }
@@ -189,7 +197,7 @@ public final class MembershipVerticle extends VerticleBase {
                 .onComplete(_ -> bus.tell(BusAddresses.MEMBERS_DISCONNECTED, removed));
     }
 
-    /** A machine that may coordinate names that role, in the DHT and in its hellos. An earlier version goes by the hello alone. */
+    /** A machine that may coordinate names that role, in the DHT and in its hellos.  */
     private void followRight() {
         boolean changed = (right == Right.COORDINATE) != (book.right() == Right.COORDINATE);
         right = book.right();
@@ -199,11 +207,6 @@ public final class MembershipVerticle extends VerticleBase {
                     BusAddresses.ANNOUNCE,
                     new DhtMessage.Announce(
                             DhtKeys.cluster(book.roster().charter().cluster()), role));
-            peers.connected()
-                    .onSuccess(all -> all.stream()
-                            .filter(peer -> !peer.has(Feature.MACHINE) && peer.role() != Role.CLIENT)
-                            .filter(peer -> peer.right().includes(Right.COMPUTE))
-                            .forEach(PeerConnection::close));
         }
     }
 
@@ -237,11 +240,12 @@ public final class MembershipVerticle extends VerticleBase {
         }
     }
 
-    /** A machine that is silent or full would treat a guest no better, and a second handshake would only add to its work. */
+    /** A machine that is silent, full or of another version would treat a guest no better, and a second handshake would only add to its work. */
     private static boolean isTurnedAway(Throwable failure) {
         return failure instanceof PeerRefusedException refused
                 && refused.code() != ErrorCode.LOST
-                && refused.code() != ErrorCode.BUSY;
+                && refused.code() != ErrorCode.BUSY
+                && refused.code() != ErrorCode.VERSION;
     }
 
     private static boolean isRefusal(@Nullable Throwable failure) {
@@ -254,7 +258,7 @@ public final class MembershipVerticle extends VerticleBase {
                 ? book.roster().charter().addresses()
                 : book.roster().member(id).map(Member::addresses).orElse(List.of());
         return peers.connectAsGuest(id.hash().toBytes(), addresses)
-                .compose(peer -> older.exchangeRosters(peer, book.credentials())
+                .compose(peer -> exchange.asGuest(peer)
                         .transform(_ -> id.equals(book.owner())
                                         && !book.administration().hasActs()
                                 ? askWhetherRemoved(peer)
@@ -312,8 +316,7 @@ public final class MembershipVerticle extends VerticleBase {
     private Future<?> obeyUser(Frame.Order frame) {
         return OrderCodec.readOrder(frame) instanceof Order<?> order
                 ? bus.give(order)
-                : Future.failedFuture(
-                        "the running Shoal does not know this order. Start it again, so that both are of one version.");
+                : Future.failedFuture("the running Shoal does not know this order. Run: shoal restart");
     }
 
     private Future<?> answerMember(PeerConnection peer, Frame.Order frame) {
@@ -332,16 +335,9 @@ public final class MembershipVerticle extends VerticleBase {
             when !book.administrators().contains(peer.id()) -> throw notTaken(frame);
             case MemberOrder.Requests order -> bus.ask(BusAddresses.REQUESTS, order);
             case MemberOrder.CancelRequests order -> bus.ask(BusAddresses.CANCEL_REQUESTS, order);
-            case MemberOrder.Entrance order -> {
-                older.hear(peer, order);
-                yield bus.ask(BusAddresses.ENTRANCE_ORDER, new PageAccessMessage.EntranceOrder(peer.id(), order));
-            }
-            case MemberOrder.People order ->
-                vertx.executeBlocking(
-                        () -> order.ticket() instanceof String ticket
-                                ? links.answer(peer, order, ticket)
-                                : older.answer(peer, order),
-                        false);
+            case MemberOrder.Entrance order ->
+                bus.ask(BusAddresses.ENTRANCE_ORDER, new PageAccessMessage.EntranceOrder(peer.id(), order));
+            case MemberOrder.RedeemLink order -> vertx.executeBlocking(() -> links.answer(peer, order), false);
             case MemberOrder.Leave _ -> vertx.executeBlocking(() -> letGo(peer, frame), false);
         };
     }

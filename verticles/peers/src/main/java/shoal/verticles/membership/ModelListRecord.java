@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Bounds;
+import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.member.Charter;
 import shoal.codec.models.ModelEntry;
@@ -24,6 +25,7 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
+import shoal.verticles.peer.PeerConnection;
 
 /** The swarm's models as this machine knows them. Its listeners also hear of each new roster, which says which models stay loaded. */
 public final class ModelListRecord extends ReplicatedRecord<ModelList> {
@@ -148,6 +150,11 @@ public final class ModelListRecord extends ReplicatedRecord<ModelList> {
                             Instant.ofEpochMilli(later.stamp())));
         }
         return merged;
+    }
+
+    /** Of the list as this peer is told it. */
+    public Hash256 digestFor(PeerConnection peer) {
+        return Hash256.sha256(offer(ExchangePeer.of(peer)));
     }
 
     @Override

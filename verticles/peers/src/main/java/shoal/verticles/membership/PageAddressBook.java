@@ -36,8 +36,9 @@ public final class PageAddressBook extends ReplicatedRecord<Map<NodeId, PageAddr
         return value().get(machine) instanceof Numbered known ? known.card : null;
     }
 
-    /** Numbers a card of this machine, or of an older one, which numbers none. */
-    public synchronized void put(NodeId machine, MemberOrder.Entrance card) {
+    /** Numbers this machine's card. */
+    public synchronized void put(MemberOrder.Entrance card) {
+        NodeId machine = book.machine();
         if (!card.equals(of(machine))) {
             long number = Math.max(
                     book.clock().millis(), value().get(machine) instanceof Numbered known ? known.number + 1 : 0);

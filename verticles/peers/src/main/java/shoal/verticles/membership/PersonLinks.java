@@ -3,12 +3,13 @@ package shoal.verticles.membership;
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
+import shoal.codec.member.NotAdmittedException;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Reply;
@@ -17,14 +18,31 @@ import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.PeerRefusedException;
 
 /** Takes a person's link to an administrator, which turns it into a key. The lists of people travel along, so the key holds at once. */
-record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessages messages) {
+record PersonLinks(PeerNetwork peers, LocalSwarmRecords book) {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     /** The administrator's side. It blocks. */
-    Reply.PeopleNews answer(PeerConnection peer, MemberOrder.People wish, String ticket) throws IOException {
-        messages.hear(peer, wish.lists(), null);
-        PageAccessMessage.DeviceKey given = redeemHere(ticket, Objects.requireNonNullElse(wish.device(), ""));
-        return new Reply.PeopleNews(given.key(), given.name(), messages.lists(), null);
+    Reply.Redeemed answer(PeerConnection peer, MemberOrder.RedeemLink wish) throws IOException {
+        hear(peer, wish.people());
+        PageAccessMessage.DeviceKey given = redeemHere(wish.ticket(), wish.device());
+        return new Reply.Redeemed(given.key(), given.name(), peopleFor(peer));
+    }
+
+    private String peopleFor(PeerConnection peer) {
+        return book.people().offer(ExchangePeer.of(peer)) instanceof byte[] offer
+                ? Base64.getEncoder().encodeToString(offer)
+                : "";
+    }
+
+    private void hear(PeerConnection peer, String people) {
+        if (!book.people().isSharedWith(ExchangePeer.of(peer))) {
+            throw new NotAdmittedException("the people are told to members that may ask.");
+        }
+        try {
+            book.people().hear(Base64.getDecoder().decode(people), ExchangePeer.of(peer));
+        } catch (IllegalArgumentException damaged) {
+            throw new MalformedException("that is no record of people", damaged);
+        }
     }
 
     private PageAccessMessage.DeviceKey redeemHere(String ticket, String device) throws IOException {
@@ -38,19 +56,16 @@ record PersonLinks(PeerNetwork peers, LocalSwarmRecords book, LegacyRecordMessag
             return peers.vertx().executeBlocking(() -> redeemHere(wish.ticket(), wish.device()), false);
         }
         List<Future<PeerConnection>> calls = book.administrators().stream()
-                .map(id -> peers.connect(id)
-                        .expecting(peer -> peer.has(Feature.PEOPLE))
-                        .timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
+                .map(id -> peers.connect(id).timeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
                 .toList();
         return Future.any(calls)
                 .compose(_ ->
                         calls.stream().filter(Future::succeeded).findFirst().orElseThrow())
-                .compose(peer -> new MemberOrder.People(wish.ticket(), wish.device(), messages.lists(), null)
+                .compose(peer -> new MemberOrder.RedeemLink(wish.ticket(), wish.device(), peopleFor(peer))
                         .sendTo(peer, TIMEOUT)
                         .compose(told -> peers.vertx().executeBlocking(() -> {
-                            messages.hear(peer, told.lists(), null);
-                            return new PageAccessMessage.DeviceKey(
-                                    Objects.requireNonNull(told.key()), Objects.requireNonNull(told.name()));
+                            hear(peer, told.people());
+                            return new PageAccessMessage.DeviceKey(told.key(), told.name());
                         })))
                 .recover(
                         failure -> Future.failedFuture(

@@ -10,11 +10,11 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Executors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerConnection;
@@ -29,19 +29,17 @@ public final class RecordExchange {
 
     private final Context context;
     private final LocalSwarmRecords book;
-    private final LegacyRecordMessages older;
     private final Set<PeerConnection> running = new HashSet<>();
     private final Map<PeerConnection, Promise<Void>> waiting = new HashMap<>();
 
     public RecordExchange(Context context, LocalSwarmRecords book) {
         this.context = context;
         this.book = book;
-        older = new LegacyRecordMessages(context, book);
     }
 
     /** Completes when both have what either had at the call. All calls during one exchange share the next. Any thread may call it. */
     public Future<Void> with(PeerConnection peer) {
-        return !peer.has(Feature.MEMBERS)
+        return !peer.info().takes(StreamKind.MEMBERS)
                 ? Future.succeededFuture()
                 : Future.future(done -> context.runOnContext(_ -> {
                     waiting.computeIfAbsent(peer, _ -> Promise.promise())
@@ -51,10 +49,19 @@ public final class RecordExchange {
                 }));
     }
 
+    /** Shows this machine's credentials where its hello is refused, and takes the roster that it is told. A guest's frames must be small. */
+    Future<Void> asGuest(PeerConnection peer) {
+        return peer.ask(StreamKind.MEMBERS, book.credentials(), TIMEOUT)
+                .compose(answer -> context.executeBlocking(
+                        Executors.callable(() -> book.consider((Frame.RosterNews) answer, ExchangePeer.of(peer))),
+                        false))
+                .mapEmpty();
+    }
+
     private void begin(PeerConnection peer) {
         if (!running.contains(peer) && waiting.remove(peer) instanceof Promise<Void> callers) {
             running.add(peer);
-            (peer.has(Feature.RECORDS) ? exchange(peer) : older.exchange(peer))
+            exchange(peer)
                     .onFailure(failure -> LOG.debug("no records from {}: {}", peer, failure.getMessage()))
                     .onComplete(result -> context.runOnContext(_ -> {
                         running.remove(peer);

@@ -36,7 +36,7 @@ import tools.jackson.databind.node.ObjectNode;
  */
 record SwarmFile(
         String id, NodeId owner, Signed membership, Administration administration, Ledger ledger, String predecessor) {
-    /** A swarm without administrators keeps format 1, which earlier versions can open. */
+    /** Format 1 is the same without acts. */
     private static final int FORMAT = 2;
 
     private static final long MAX_BYTES = 32 << 20;
@@ -114,7 +114,7 @@ record SwarmFile(
         SwarmRecords records = administration.records();
         ObjectNode json = JsonMapper.shared()
                 .createObjectNode()
-                .put("format", records.acts().isEmpty() ? 1 : FORMAT)
+                .put("format", FORMAT)
                 .put("id", id)
                 .put("predecessor", predecessor)
                 .put("owner", owner.toHex())

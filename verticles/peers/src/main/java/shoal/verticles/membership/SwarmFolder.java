@@ -5,9 +5,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import shoal.verticles.disk.AtomicFile;
+import shoal.verticles.migration.RecordFolderMigration;
 
 /**
  * Where one swarm's records lie: {@code swarms/ID} in a machine's store. Only {@code swarm.json} of the present swarm lies in the store itself,
@@ -21,23 +21,6 @@ record SwarmFolder(Path store, String id, boolean isPresent) {
     static final String MODELS = "models";
     static final String CLEARINGS = "clearings";
     static final String VERSIONS = "versions.json";
-
-    /** Up to Shoal 0.4 a store had one swarm's records, at these places. They are read there too, since such a version may still run. */
-    static final Map<String, String> FORMER_PLACES = Map.of(
-            PEOPLE,
-            PEOPLE,
-            USAGE,
-            USAGE,
-            MODELS,
-            "models/list",
-            VERSIONS,
-            VERSIONS,
-            "authority.pem",
-            "authority.pem",
-            "https.pem",
-            "https.pem",
-            "to-bring",
-            "models/brought");
 
     static Path all(Path store) {
         return store.resolve("swarms");
@@ -54,8 +37,7 @@ record SwarmFolder(Path store, String id, boolean isPresent) {
     /** The files that hold this record, the former one first. */
     List<Path> find(String name) {
         return Stream.concat(
-                        Stream.ofNullable(isPresent ? FORMER_PLACES.get(name) : null)
-                                .map(store::resolve),
+                        RecordFolderMigration.formerPlace(store, name).filter(_ -> isPresent).stream(),
                         Stream.of(path().resolve(name)))
                 .filter(Files::isRegularFile)
                 .toList();

@@ -10,7 +10,6 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -33,6 +32,8 @@ import shoal.codec.wire.Right;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.identity.Identity;
+import shoal.verticles.migration.RecordFolderMigration;
+import shoal.verticles.migration.RoleStoreMigration;
 
 /**
  * The swarms of one machine's store: the one that it is in, and those that it has set aside. A change of swarm writes the new records first,
@@ -274,36 +275,34 @@ public record SwarmStore(Path path) {
             migrate(present);
         }
         var unknown = new SwarmFolder(path, UNKNOWN, false);
-        for (String name : List.of("list", "left-behind", "brought")) {
-            Path former = path.resolve("models").resolve(name);
-            if (Files.exists(former)) {
-                unknown.write(
-                        SwarmFolder.MODELS,
-                        ModelListRecord.read(List.of(former))
-                                .merge(ModelListRecord.read(unknown.find(SwarmFolder.MODELS)))
-                                .toBytes());
-                Files.delete(former);
-            }
+        for (Path former : RecordFolderMigration.listsWithoutSwarm(path)) {
+            unknown.write(
+                    SwarmFolder.MODELS,
+                    ModelListRecord.read(List.of(former))
+                            .merge(ModelListRecord.read(unknown.find(SwarmFolder.MODELS)))
+                            .toBytes());
+            Files.delete(former);
         }
     }
 
     private void migrate(LocalSwarmRecords present) throws IOException {
-        Files.createDirectories(present.folder());
-        for (Map.Entry<String, String> each : SwarmFolder.FORMER_PLACES.entrySet()) {
-            Path former = path.resolve(each.getValue());
-            Path place = present.folder().resolve(each.getKey());
-            if (Files.notExists(former)) {
-                continue;
-            }
-            if (each.getKey().equals(SwarmFolder.PEOPLE)) {
-                present.people().migrate();
-            } else if (Files.notExists(place)) {
-                AtomicFile.move(former, place);
-            } else {
-                // An earlier version has run here again. Only its list can have something that a user has made.
-                present.models().change(both -> both);
-                Files.delete(former);
-            }
+        RecordFolderMigration.moveInto(
+                present.folder(),
+                path,
+                present.people()::migrate,
+                () -> present.models().change(both -> both));
+    }
+
+    /** As {@link #migrate}, and also merges the stores of its roles. Call it while nothing runs in the store. */
+    public void migrateWithRoles() throws IOException {
+        if (!Files.isDirectory(path)) {
+            return;
+        }
+        migrate();
+        List<Path> roles = RoleStoreMigration.rolesIn(path);
+        if (!roles.isEmpty() && LocalSwarmRecords.open(path).isPresent()) {
+            takeOwnersKey();
+            RoleStoreMigration.mergeInto(LocalSwarmRecords.files(path), roles);
         }
     }
 
@@ -317,11 +316,11 @@ public record SwarmStore(Path path) {
         if (book == null || LocalSwarmRecords.machineKey(path).nodeId().equals(book.owner())) {
             return;
         }
-        Identity key = Files.exists(LocalSwarmRecords.rendezvousKey(path))
-                ? Identity.loadOrCreate(LocalSwarmRecords.rendezvousKey(path))
+        Identity key = Files.exists(RoleStoreMigration.rendezvousKey(path))
+                ? Identity.loadOrCreate(RoleStoreMigration.rendezvousKey(path))
                 : null;
         if (key == null || !key.nodeId().equals(book.owner())) {
-            throw new IOException(LocalSwarmRecords.rendezvousKey(path)
+            throw new IOException(RoleStoreMigration.rendezvousKey(path)
                     + " is not the key of the swarm's owner. Restore it, or delete " + SwarmFile.in(path)
                     + " and start the swarm anew.");
         }
@@ -337,7 +336,7 @@ public record SwarmStore(Path path) {
                         "")
                 .write(SwarmFile.in(path));
         Files.move(
-                LocalSwarmRecords.rendezvousKey(path),
+                RoleStoreMigration.rendezvousKey(path),
                 LocalSwarmRecords.files(path).resolve("identity.pem"),
                 StandardCopyOption.ATOMIC_MOVE);
     }

@@ -51,16 +51,11 @@ public sealed interface MemberOrder<R> {
             @Nullable String who) implements MemberOrder<Reply.Cancelled> {}
 
     /**
-     * Has the signed lists of people or their usage, in base64, and is answered in kind.
+     * Has an administrator turn a person's link into a key for the device.
      *
-     * @param ticket of a link that an administrator is to redeem for the device
+     * @param people the sender's record of the people, in base64
      */
-    @JsonInclude(JsonInclude.Include.NON_NULL)
-    record People(
-            @Nullable String ticket,
-            @Nullable String device,
-            @Nullable List<String> lists,
-            @Nullable String usage) implements MemberOrder<Reply.PeopleNews> {}
+    record RedeemLink(String ticket, String device, String people) implements MemberOrder<Reply.Redeemed> {}
 
     /**
      * Tells where the sender serves the page, and is answered in kind.

@@ -24,7 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
  * Orders and replies as JSON. {@code new Order.SetPerson("Ann", true, null)} is {@code
  * {"order":"set-person","name":"Ann","may_manage":true,"daily_tokens":null}}.
  *
- * <p>The other side may be of another version. So unknown fields are ignored, and a missing one is null if it may be, else empty or zero.
+ * <p>The orders of an upgrade pass between versions. So unknown fields are ignored, and a missing one is null if it may be, else empty or zero.
  */
 public final class OrderCodec {
     private static final JsonMapper JSON = JsonMapper.builder()
@@ -38,7 +38,6 @@ public final class OrderCodec {
 
     /** @param message an order, a reply, or a part of one */
     public static JsonNode json(Object message) {
-        // Shoal 0.4 and earlier know a member's order by its first characters, so the name must come first.
         return message instanceof Order || message instanceof MemberOrder
                 ? JSON.createObjectNode()
                         .put("order", nameOf(message.getClass()))
@@ -50,7 +49,7 @@ public final class OrderCodec {
         return new Frame.Order(json(message).toString());
     }
 
-    /** Returns null for an order that this version does not know. */
+    /** Returns null for an unknown order. */
     public static @Nullable Order<?> readOrder(Frame.Order frame) {
         return readOneOf(Order.class, frame);
     }

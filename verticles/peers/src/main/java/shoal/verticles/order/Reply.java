@@ -89,6 +89,7 @@ public sealed interface Reply {
 
     /**
      * @param version empty if it is not known
+     * @param mustUpgrade whether it is on with another version than the machine that lists it, so that one of the two must be upgraded
      * @param online null while the machine that lists the members does not run
      * @param way how the member is connected, and {@code why} so; null if it is not
      */
@@ -102,7 +103,13 @@ public sealed interface Reply {
             String role,
             @Nullable Boolean online,
             @Nullable String way,
-            @Nullable String why) {}
+            @Nullable String why) {
+        /** For a member that {@link #mustUpgrade}. */
+        public String versionWarning() {
+            return "it runs Shoal " + version
+                    + ", and cannot work with this machine. On the older one, run: shoal upgrade";
+        }
+    }
 
     /** @param page null on a machine that may not ask; the other addresses are for other devices */
     record Pages(
@@ -159,10 +166,7 @@ public sealed interface Reply {
     /** @param path of a file with the header; empty if no machine has sent that in time */
     record Header(String path) implements Reply {}
 
-    /** Shoal 0.2 tells only the code. */
-    @JsonInclude(NON_NULL)
-    record Invitation(
-            String code, @Nullable String id, @Nullable Boolean mayCoordinate) implements Reply {}
+    record Invitation(String code, String id, boolean mayCoordinate) implements Reply {}
 
     /**
      * @param token is in the path of each request, and admits to nothing else
@@ -193,7 +197,7 @@ public sealed interface Reply {
      * The names of the machines that compute.
      *
      * @param pending have not answered, and delete their caches when they hear of it
-     * @param older run a version that knows no clearings
+     * @param older run another version, and clear once both have the same
      * @param failed have heard of it, and cannot delete all their files
      */
     record Cleared(List<String> cleared, List<String> pending, List<String> older, List<Undeleted> failed)
@@ -237,7 +241,7 @@ public sealed interface Reply {
             long openLinks,
             List<Device> devices) {}
 
-    /** @param addedOn the machine that has made its key; null, as {@code addedAt}, if that ran Shoal 0.4 */
+    /** @param addedOn the machine that has made its key; null, as {@code addedAt}, for a key from before these were recorded */
     record Device(
             String name,
             @Nullable Long lastSeen,
@@ -256,11 +260,6 @@ public sealed interface Reply {
         public Variables {}
     }
 
-    /** The answer to {@link MemberOrder.People}. A redeemed ticket adds the device's key and its person's name. */
-    @JsonInclude(NON_NULL)
-    record PeopleNews(
-            @Nullable String key,
-            @Nullable String name,
-            @Nullable List<String> lists,
-            @Nullable String usage) implements Reply {}
+    /** @param people the administrator's record of the people, in base64, which has the new key */
+    record Redeemed(String key, String name, String people) implements Reply {}
 }

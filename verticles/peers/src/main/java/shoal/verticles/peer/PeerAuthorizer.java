@@ -1,9 +1,7 @@
 package shoal.verticles.peer;
 
 import java.nio.ByteBuffer;
-import java.util.List;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 
@@ -18,13 +16,17 @@ public interface PeerAuthorizer {
      */
     Right judge(NodeId peer, ByteBuffer membership);
 
-    /** The role that it names to peers, of which the older ones know no more than one. */
+    /** The one role that it names to peers, and in the DHT. */
     default Role role(Role configured) {
         return configured;
     }
 
-    /** What it announces of its other roles. */
-    default List<Feature> features() {
-        return List.of();
+    /** As {@link shoal.codec.wire.PeerInfo#machineRight}. */
+    default Right machineRight() {
+        return Right.GUEST;
+    }
+
+    default boolean isRendezvous() {
+        return false;
     }
 }

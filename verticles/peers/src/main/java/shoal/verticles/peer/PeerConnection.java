@@ -6,10 +6,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Protocol;
-import shoal.codec.wire.ProtocolExtension;
+import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -25,21 +23,15 @@ public interface PeerConnection {
     default boolean is(Role role) {
         return role() == role
                 || switch (role) {
-                    case NODE, COORDINATOR -> has(Feature.MACHINE);
-                    case RENDEZVOUS -> has(Feature.RENDEZVOUS);
+                    case NODE, COORDINATOR -> info().isMachine(Right.COMPUTE);
+                    case RENDEZVOUS -> info().isRendezvous();
                     case CLIENT -> false;
                 };
     }
 
     String cluster();
 
-    /** The newest version that both sides speak. */
-    Protocol protocol();
-
-    /** Whether the peer named the feature in its hello or welcome. */
-    boolean has(Feature feature);
-
-    boolean has(ProtocolExtension extension);
+    PeerInfo info();
 
     /** In a cluster without memberships, every admitted peer has {@link Right#COORDINATE}. */
     Right right();
@@ -104,7 +96,7 @@ public interface PeerConnection {
     /** Closes the connection and all its streams. */
     Future<Void> close();
 
-    /** What it calls its program, such as {@code shoal 0.4.0}; empty for this process. */
+    /** What it calls its program, such as {@code shoal 1.2.0}; empty for this process. */
     default String software() {
         return "";
     }

@@ -106,6 +106,18 @@ public interface PeerNetwork {
     /** Tells of each connection that is gone, on the current context. */
     void onPeerLost(Consumer<PeerConnection> listener);
 
+    /** Hears of the peers that run another version of Shoal. To {@link #connect} with one fails with {@link OtherVersionException}. */
+    interface OtherVersions {
+        /** A member's machine has connected. */
+        void met(PeerConnection machine);
+
+        /** One of the orders that an upgrade needs. */
+        void order(FrameStream stream, Frame.Order order);
+    }
+
+    /** Sets the one listener, which is called on the current context. */
+    void onOtherVersions(OtherVersions listener);
+
     /** Asks the {@link PeerAuthorizer} about every connected member again, and closes the connections that it now refuses. */
     Future<Void> readmit();
 }

@@ -5,7 +5,6 @@ import io.vertx.core.Promise;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Protocol;
 import shoal.codec.wire.StreamKind;
 
 /** Tells a coordinator that a request needs its nodes, so that it wakes those that sleep. */
@@ -21,9 +20,6 @@ public final class WakeRequest {
      * @param waits is told why the request waits
      */
     public static Future<Boolean> send(PeerConnection coordinator, Consumer<String> waits) {
-        if (coordinator.protocol() == Protocol.V1) {
-            return Future.succeededFuture(false);
-        }
         return coordinator
                 .open(StreamKind.WAKE)
                 .compose(stream -> {

@@ -42,10 +42,7 @@ public final class ProofJson {
     private static final String KIND = "shoal";
 
     private static final Map<Class<? extends Record>, String> KINDS =
-            Map.of(SignedReceipt.class, "receipt 1", Evidence.class, "evidence 1", Verdict.class, "verdict 1");
-
-    /** Earlier versions do not know a claim's helpers. This kind has them ask for an update, and all other records stay as they were. */
-    private static final String RECEIPT_WITH_HELPERS = "receipt 2";
+            Map.of(SignedReceipt.class, "receipt 2", Evidence.class, "evidence 1", Verdict.class, "verdict 1");
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .addModule(asTexts())
@@ -57,6 +54,9 @@ public final class ProofJson {
                     DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
             .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
             .build();
+
+    /** The same fields, but its claims name no helpers. */
+    private static final String RECEIPT_WITHOUT_HELPERS = "receipt 1";
 
     private interface OptionalHelpers {
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
@@ -100,10 +100,8 @@ public final class ProofJson {
     /** @param record a {@link SignedReceipt}, {@link Evidence} or {@link Verdict} */
     public static ObjectNode write(Record record) {
         ObjectNode fields = JSON.valueToTree(record);
-        boolean hasHelpers =
-                record instanceof SignedReceipt signed && signed.receipt().namesHelpers();
         return JSON.createObjectNode()
-                .put(KIND, hasHelpers ? RECEIPT_WITH_HELPERS : Objects.requireNonNull(KINDS.get(record.getClass())))
+                .put(KIND, Objects.requireNonNull(KINDS.get(record.getClass())))
                 .setAll(fields);
     }
 
@@ -117,7 +115,7 @@ public final class ProofJson {
     /** @throws MalformedException naming the field that is missing, unknown or out of bounds */
     public static <T extends Record> T read(JsonNode value, Class<T> type) {
         if (!is(value, type)
-                || !List.of(Objects.requireNonNull(KINDS.get(type)), RECEIPT_WITH_HELPERS)
+                || !List.of(Objects.requireNonNull(KINDS.get(type)), RECEIPT_WITHOUT_HELPERS)
                         .contains(value.path(KIND).asString())) {
             throw new MalformedException("its field " + KIND + " is "
                     + Bounds.abridge(value.path(KIND).toString(), 40) + ", and this version of Shoal reads \""

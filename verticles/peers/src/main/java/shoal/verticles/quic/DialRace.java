@@ -259,9 +259,7 @@ final class DialRace {
             }
             failure = cause;
             // The peer itself has said no; a closed connection may be the work of a relay.
-            if (cause instanceof PeerRefusedException refused
-                    && refused.code() != ErrorCode.LOST
-                    && (refused.code() != ErrorCode.VERSION || ready.isEmpty())) {
+            if (cause instanceof PeerRefusedException refused && refused.code() != ErrorCode.LOST) {
                 outcome.tryFail(cause);
             }
             greetNext();

@@ -13,19 +13,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
-import shoal.verticles.identity.ClusterSecret;
 import shoal.verticles.peer.PeerRefusedException;
 
 /** Makes connections: to an address, or by a {@link DialRace} to an id. On the endpoint's event loop. */
 final class Dialler {
     private final NatTraversal routing;
     private final ContextInternal loop;
-    private final QuicEndpoint.Settings settings;
     private final HelloHandshake greeting;
     private final Set<DialRace> races = new HashSet<>();
     private final Map<NodeId, Shared> shared = new HashMap<>();
@@ -38,10 +35,9 @@ final class Dialler {
         @Nullable DialRace race;
     }
 
-    Dialler(NatTraversal routing, ContextInternal loop, QuicEndpoint.Settings settings, HelloHandshake greeting) {
+    Dialler(NatTraversal routing, ContextInternal loop, HelloHandshake greeting) {
         this.routing = routing;
         this.loop = loop;
-        this.settings = settings;
         this.greeting = greeting;
     }
 
@@ -57,15 +53,11 @@ final class Dialler {
     /** Connects to any peer at the address. Only a named relay is tried over TCP too. */
     Future<QuicPeer> dial(Endpoint target, boolean guest) {
         if (routing.relays().isNamed(target)) {
-            return withEachSecret(
-                    guest,
-                    secret -> race(new byte[0], List.of(target), secret, guest).outcome());
+            return race(new byte[0], List.of(target), guest).outcome();
         }
-        return withEachSecret(
-                guest,
-                secret -> resolve(target)
-                        .compose(address -> handshake(target, address))
-                        .compose(connection -> greet(connection, target, secret, guest)));
+        return resolve(target)
+                .compose(address -> handshake(target, address))
+                .compose(connection -> greet(connection, target, guest));
     }
 
     /** Callers that want the same peer at the same time share one race, and add their hints to it. */
@@ -77,26 +69,22 @@ final class Dialler {
         }
         var begun = new Shared();
         shared.put(id, begun);
-        withEachSecret(false, secret -> {
-                    DialRace race = race(id.hash().toBytes(), hints, secret, false);
-                    begun.race = race;
-                    return race.outcome();
-                })
-                .onComplete(_ -> shared.remove(id))
-                .onComplete(begun.connected);
+        DialRace race = race(id.hash().toBytes(), hints, false);
+        begun.race = race;
+        race.outcome().onComplete(_ -> shared.remove(id)).onComplete(begun.connected);
         return begun.connected.future();
     }
 
     Future<QuicPeer> reachAsGuest(byte[] idPrefix, List<Endpoint> hints) {
-        return race(idPrefix, hints, settings.secret(), true).outcome();
+        return race(idPrefix, hints, true).outcome();
     }
 
     boolean isRacing(NodeId id) {
         return shared.containsKey(id);
     }
 
-    private DialRace race(byte[] idPrefix, List<Endpoint> hints, @Nullable ClusterSecret secret, boolean guest) {
-        var race = new DialRace(routing, idPrefix, (connection, target) -> greet(connection, target, secret, guest));
+    private DialRace race(byte[] idPrefix, List<Endpoint> hints, boolean guest) {
+        var race = new DialRace(routing, idPrefix, (connection, target) -> greet(connection, target, guest));
         races.add(race);
         race.outcome().onComplete(_ -> races.remove(race));
         race.add(hints);
@@ -107,24 +95,10 @@ final class Dialler {
         List.copyOf(races).forEach(race -> race.add(List.of()));
     }
 
-    /** A secret's file has two readings where older versions read it differently. */
-    private Future<QuicPeer> withEachSecret(
-            boolean guest, Function<@Nullable ClusterSecret, Future<QuicPeer>> attempt) {
-        ClusterSecret secret = settings.secret();
-        return attempt.apply(secret)
-                .recover(failure -> secret != null
-                                && !guest
-                                && secret.readings().size() > 1
-                                && failure instanceof PeerRefusedException refused
-                                && refused.code() == ErrorCode.SECRET
-                        ? attempt.apply(secret.readings().getLast())
-                        : Future.failedFuture(failure));
-    }
-
     /** A guest connection from the endpoint's own socket, whose address the relay is to see. */
     Future<QuicPeer> dialRelay(Endpoint name, InetSocketAddress address) {
         return handshake(Objects.requireNonNull(client), name, address)
-                .compose(connection -> greet(connection, name, settings.secret(), true));
+                .compose(connection -> greet(connection, name, true));
     }
 
     Future<InetSocketAddress> resolve(Endpoint target) {
@@ -165,9 +139,8 @@ final class Dialler {
                 .recover(failure -> Future.failedFuture(silent(name, failure)));
     }
 
-    private Future<QuicPeer> greet(
-            QuicConnection connection, Endpoint target, @Nullable ClusterSecret secret, boolean guest) {
-        return greeting.greet(connection, target, secret, guest, loop);
+    private Future<QuicPeer> greet(QuicConnection connection, Endpoint target, boolean guest) {
+        return greeting.greet(connection, target, guest, loop);
     }
 
     private static PeerRefusedException silent(Endpoint target, Throwable failure) {

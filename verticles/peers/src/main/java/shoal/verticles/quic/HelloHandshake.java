@@ -14,13 +14,10 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,13 +28,12 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
+import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Protocol;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -51,21 +47,6 @@ import shoal.verticles.peer.PeerRefusedException;
  * to one cluster. It runs on the endpoint's event loop.
  */
 final class HelloHandshake {
-    /** A connection may be older than the verticles that need these. */
-    private static final Set<Feature> ALWAYS = EnumSet.of(
-            Feature.PAGING,
-            Feature.PREFIXES,
-            Feature.EXPERTS,
-            Feature.TRACES,
-            Feature.TAKEOVER,
-            Feature.PROGRESS,
-            Feature.READING,
-            Feature.KEPT_ANSWERS,
-            Feature.URGENCY,
-            Feature.ADMINISTRATORS);
-
-    /** Every version offers this, so that incompatible peers can report the mismatch instead of failing in the handshake. */
-    static final String VERSION_PROTOCOL = "shoal/version";
 
     private static final Duration HELLO_TIMEOUT = Duration.ofSeconds(10);
 
@@ -88,17 +69,8 @@ final class HelloHandshake {
 
     // ------------------------------------------------------------------------------------ the side that dials
 
-    /**
-     * Says hello, and completes once the peer has said welcome.
-     *
-     * @param reading of the cluster's secret, if there is one
-     */
-    Future<QuicPeer> greet(
-            QuicConnection connection,
-            Endpoint target,
-            @Nullable ClusterSecret reading,
-            boolean guest,
-            ContextInternal loop) {
+    /** Says hello, and completes once the peer has said welcome. */
+    Future<QuicPeer> greet(QuicConnection connection, Endpoint target, boolean guest, ContextInternal loop) {
         Promise<QuicPeer> connected = loop.promise();
         NodeId id = peerId(connection);
         if (id == null) {
@@ -122,7 +94,7 @@ final class HelloHandshake {
                         ErrorCode.LOST, target + " takes no hello: " + QuicEndpoint.rootMessage(failure) + ".")))
                 .onSuccess(stream -> {
                     stream.exceptionHandler(failure -> LOG.debug("the hello to {}: {}", target, failure.toString()));
-                    var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
+                    var decoder = new FrameDecoder(StreamKind.CONTROL);
                     stream.handler(bytes -> {
                         try {
                             decoder.feed(
@@ -134,11 +106,11 @@ final class HelloHandshake {
                             connection.close();
                         }
                     });
-                    ClusterSecret secret = reading == null ? gate.secretFor(remote) : reading;
+                    ClusterSecret secret = gate.secretFor(remote);
                     Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
                     var hello = new Frame.Hello(
                             settings.software(),
-                            role(),
+                            role(connection),
                             settings.cluster(),
                             endpoint.advertised(),
                             proof,
@@ -188,6 +160,13 @@ final class HelloHandshake {
                     return;
                 }
                 var peer = new QuicPeer(endpoint, connection, id, said, pass, target, true, guest);
+                if (peer.isOfOtherVersion() && !endpoint.upgrades().admits(peer)) {
+                    connected.tryFail(new PeerRefusedException(
+                            ErrorCode.VERSION,
+                            target + ": " + endpoint.upgrades().sentence(peer)));
+                    connection.close();
+                    return;
+                }
                 peer.welcome(welcome);
                 peer.control(stream);
                 endpoint.established(peer);
@@ -209,7 +188,7 @@ final class HelloHandshake {
 
     /** Waits for the peer's hello, and answers it. A refusal is final: nothing after it is read. */
     void readHello(QuicConnection connection, NodeId id, QuicStream stream, Buffer rest, @Nullable QuicPeer[] holder) {
-        var decoder = new FrameDecoder(StreamKind.CONTROL, protocol(connection), ByteBuffer::allocate);
+        var decoder = new FrameDecoder(StreamKind.CONTROL);
         var hasGreeted = new AtomicBoolean();
         Context loop = vertx.getOrCreateContext();
         Handler<Buffer> read = bytes -> refusing(
@@ -254,13 +233,7 @@ final class HelloHandshake {
 
     /** @throws PeerRefusedException whose message names this side's software or cluster only to a peer that the gate lets in */
     private QuicPeer admit(QuicConnection connection, NodeId id, Frame.Hello hello) {
-        if (VERSION_PROTOCOL.equals(connection.applicationLayerProtocol())) {
-            throw new PeerRefusedException(
-                    ErrorCode.VERSION,
-                    "this " + settings.role().text() + " speaks " + settings.protocol()
-                            + ", and this machine another version. Run the same version on both.");
-        }
-        boolean guest = hello.introduction().has(Feature.GUEST);
+        boolean guest = hello.introduction().isGuest();
         Endpoint remote = remote(connection);
         var said = new QuicPeer.Said(
                 hello.role(),
@@ -279,11 +252,17 @@ final class HelloHandshake {
                     "this " + settings.role().text() + " serves cluster '" + settings.cluster() + "', not '"
                             + hello.cluster() + "'. Change cluster.name, or pass --cluster.");
         }
-        return new QuicPeer(endpoint, connection, id, said, pass, remote, false, guest);
+        var peer = new QuicPeer(endpoint, connection, id, said, pass, remote, false, guest);
+        if (peer.isOfOtherVersion() && !endpoint.upgrades().admits(peer)) {
+            throw new PeerRefusedException(
+                    ErrorCode.VERSION, endpoint.upgrades().sentence(peer));
+        }
+        return peer;
     }
 
     private boolean mayJoinBus(QuicPeer peer) {
         return !peer.isGuest()
+                && !peer.isOfOtherVersion()
                 && peer.right().includes(Right.COORDINATE)
                 && peer.cluster().equals(settings.cluster());
     }
@@ -291,7 +270,7 @@ final class HelloHandshake {
     /** A member takes its commands by QUIC. */
     private boolean needsBus(QuicPeer peer) {
         return mayJoinBus(peer)
-                && !peer.has(Feature.NO_BUS)
+                && peer.info().wantsBus()
                 && !peer.said().introduction().membership().hasRemaining();
     }
 
@@ -303,7 +282,7 @@ final class HelloHandshake {
                 ? welcomeForStranger(remote)
                 : new Frame.Welcome(
                         settings.software(),
-                        role(),
+                        role(connection),
                         settings.cluster(),
                         endpoint.advertised(),
                         observed(remote),
@@ -329,7 +308,13 @@ final class HelloHandshake {
                 observed(remote),
                 List.of(),
                 Hash256.ZERO,
-                new Introduction(Feature.of(kinds), Introduction.NONE.membership()));
+                new Introduction(
+                        false, Introduction.NONE.membership(), new PeerInfo(kinds, Right.GUEST, false, false)));
+    }
+
+    /** A machine of another version must not count on this one as a coordinator. */
+    private Role role(QuicConnection connection) {
+        return isOfOtherVersion(connection) && role() != Role.CLIENT ? Role.NODE : role();
     }
 
     Role role() {
@@ -337,48 +322,25 @@ final class HelloHandshake {
         return admission == null ? settings.role() : admission.role(settings.role());
     }
 
-    /** Each heartbeat to this process's own node asks it. */
-    boolean has(Feature feature) {
-        return ALWAYS.contains(feature) || features().contains(feature.text());
-    }
-
-    List<String> features() {
-        var features = EnumSet.copyOf(ALWAYS);
-        if (settings.admission() instanceof PeerAuthorizer admission) {
-            features.addAll(admission.features());
-        }
-        if (settings.role() == Role.COORDINATOR || features.contains(Feature.MACHINE)) {
-            features.addAll(List.of(Feature.PRESETS, Feature.AUDIT));
-        }
-        if (settings.role() == Role.NODE) {
-            features.addAll(List.of(Feature.AUDIT, Feature.GROUPS, Feature.GROUP_RATES));
-        }
-        if (!endpoint.wantsBus()) {
-            features.add(Feature.NO_BUS);
-        }
-        return Stream.concat(
-                        Feature.of(endpoint.takenKinds()).stream(),
-                        Stream.concat(
-                                features.stream().map(Feature::text),
-                                Stream.of(ProtocolExtension.values()).map(ProtocolExtension::text)))
-                .toList();
+    PeerInfo info() {
+        PeerAuthorizer admission = settings.admission();
+        return new PeerInfo(
+                endpoint.takenKinds(),
+                admission == null ? Right.GUEST : admission.machineRight(),
+                admission != null && admission.isRendezvous(),
+                endpoint.wantsBus());
     }
 
     private Introduction introduction(QuicConnection connection, boolean guest) {
-        if (!protocol(connection).allowsLaterFields()) {
-            return Introduction.NONE;
-        }
-        var features = new ArrayList<>(features());
-        if (guest) {
-            features.add(Feature.GUEST.text());
-        }
         PeerAuthorizer admission = settings.admission();
-        return new Introduction(features, admission == null ? Introduction.NONE.membership() : admission.membership());
+        return new Introduction(
+                guest,
+                admission == null ? Introduction.NONE.membership() : admission.membership(),
+                isOfOtherVersion(connection) ? PeerInfo.NONE : info());
     }
 
-    /** Peers without a common version explain that to each other in the frames of the first. */
-    static Protocol protocol(QuicConnection connection) {
-        return Protocol.ofAlpn(connection.applicationLayerProtocol()).orElse(Protocol.V1);
+    static boolean isOfOtherVersion(QuicConnection connection) {
+        return Protocol.UPGRADE.equals(connection.applicationLayerProtocol());
     }
 
     static Endpoint remote(QuicConnection connection) {

@@ -8,10 +8,8 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Protocol;
-import shoal.codec.wire.ProtocolExtension;
+import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -34,18 +32,8 @@ record LoopbackPeer(QuicEndpoint endpoint, HelloHandshake greeting, StreamAccept
     }
 
     @Override
-    public Protocol protocol() {
-        return Protocol.NEWEST;
-    }
-
-    @Override
-    public boolean has(Feature feature) {
-        return greeting.has(feature);
-    }
-
-    @Override
-    public boolean has(ProtocolExtension extension) {
-        return true;
+    public PeerInfo info() {
+        return greeting.info();
     }
 
     @Override

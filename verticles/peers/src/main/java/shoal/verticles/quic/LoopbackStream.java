@@ -16,7 +16,6 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
-import shoal.codec.wire.Protocol;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -63,7 +62,7 @@ final class LoopbackStream implements FrameStream {
         this.kind = kind;
         this.owner = owner;
         this.lock = lock;
-        decoder = new FrameDecoder(kind, Protocol.NEWEST, ByteBuffer::allocate);
+        decoder = new FrameDecoder(kind);
     }
 
     /** Returns the opener's end. The other goes to its acceptor with the first frame. */

@@ -14,7 +14,6 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.AddressScopes;
@@ -81,9 +80,8 @@ final class NatProbeClient {
         Endpoint first = Objects.requireNonNull(peer.welcome()).observed();
         outer = first;
         Future<Void> sized = discoverMtu(peer, MTU_PINGS);
-        if (!peer.has(Feature.RELAY)) {
-            return sized.transform(
-                    _ -> Future.failedFuture(relay + " is no relay. Name a rendezvous of this version."));
+        if (!peer.info().takes(StreamKind.RELAY)) {
+            return sized.transform(_ -> Future.failedFuture(relay + " is no relay. Name a rendezvous."));
         }
         Future<Void> mapped = ask(peer, at, false).compose(quiet -> {
             mapping = !quiet.observed().equals(first)

@@ -58,7 +58,7 @@ final class NatTraversal {
         underlay = new UdpPacketRouter(loop, this::received);
         tunnels = new UdpOverTcpTunnels(loop, underlay);
         links = new MigratingPaths(this, settings.bind() != null);
-        dialler = new Dialler(this, loop, settings, greeting);
+        dialler = new Dialler(this, loop, greeting);
         relays = new RelayRegistrations(this, dialler);
     }
 
@@ -88,7 +88,7 @@ final class NatTraversal {
             case NatDatagramCodec.DELIVER, NatDatagramCodec.UNKNOWN, NatDatagramCodec.BOUND ->
                 fromRelay(type, datagram);
             case NatDatagramCodec.CHECK -> underlay.onLoop(() -> onCheck.accept(NatDatagramCodec.ticket(datagram)));
-            default -> {} // of a later version, or noise
+            default -> {} // noise
         }
     }
 

@@ -74,7 +74,7 @@ final class PeerAccessGate {
                 "this swarm takes members only. Ask its owner for an invitation, and type: shoal join CODE"
                         + (file == null
                                 ? ""
-                                : ". On its own machine, run as its user; an earlier version also needs: --set cluster.secretFile="
+                                : ". On its own machine, run as its user. A role also needs: --set cluster.secretFile="
                                         + file));
     }
 
@@ -105,14 +105,9 @@ final class PeerAccessGate {
         return secret == null ? Hash256.ZERO : secret.proof(self, peer);
     }
 
-    /** The reading of our secret that the peer has proven to know, or null. */
+    /** Our secret if the peer has proven to know it, else null. */
     private @Nullable ClusterSecret provenBy(Hash256 proof, NodeId peer, Endpoint remote) {
         ClusterSecret secret = secretFor(remote);
-        return secret == null
-                ? null
-                : secret.readings().stream()
-                        .filter(reading -> reading.isProof(proof, peer, self))
-                        .findFirst()
-                        .orElse(null);
+        return secret != null && secret.isProof(proof, peer, self) ? secret : null;
     }
 }

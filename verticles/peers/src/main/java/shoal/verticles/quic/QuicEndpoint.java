@@ -31,7 +31,6 @@ import java.net.SocketException;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -77,8 +76,6 @@ import shoal.verticles.peer.RelayRegistration;
  * methods may be called from any thread, and futures complete on the caller's context.
  */
 public final class QuicEndpoint implements PeerNetwork {
-    /** The newest application protocol. */
-    public static final String PROTOCOL = Protocol.NEWEST.alpn();
 
     /**
      * The system property that chooses CUBIC instead of BBR. Netty's QUIC does not pace, so BBR falls behind where a buffer holds about four
@@ -130,6 +127,7 @@ public final class QuicEndpoint implements PeerNetwork {
     private final HelloHandshake greeting;
     private final NatTraversal routing;
     private final LoopbackPeer own;
+    private final UpgradeChannel upgrades;
     private final StrangerLog strangerLog = new StrangerLog(System.nanoTime());
     private final UnauthenticatedConnections strangers;
     private @Nullable QuicServer server;
@@ -155,7 +153,7 @@ public final class QuicEndpoint implements PeerNetwork {
      * @param bind address to listen on, port 0 for any; null to take no connections
      * @param advertised where others reach it; empty for the bound address
      * @param cluster name, empty for none
-     * @param protocol the newest version to speak; older ones are offered behind it
+     * @param protocol {@link Protocol#CURRENT}, unless a test plays another version
      * @param admission judges memberships; null in a cluster without invitations
      * @param local is proven to processes of this machine where there is no cluster secret
      */
@@ -186,7 +184,7 @@ public final class QuicEndpoint implements PeerNetwork {
                 @Nullable ClusterSecret secret,
                 String software,
                 @Nullable PeerAuthorizer admission) {
-            return new Settings(null, List.of(), Role.CLIENT, "", secret, software, PROTOCOL, admission, local);
+            return new Settings(null, List.of(), Role.CLIENT, "", secret, software, Protocol.CURRENT, admission, local);
         }
     }
 
@@ -199,6 +197,7 @@ public final class QuicEndpoint implements PeerNetwork {
         this.loop = this.vertx.createEventLoopContext();
         this.gate = new PeerAccessGate(identity.nodeId(), settings);
         this.greeting = new HelloHandshake(this, settings, gate);
+        this.upgrades = new UpgradeChannel(identity.nodeId(), settings.software());
         this.routing = new NatTraversal(this, loop, settings, greeting);
         this.own = new LoopbackPeer(this, greeting, acceptors, settings.cluster());
         this.strangers = new UnauthenticatedConnections(routing.underlay(), strangerLog);
@@ -311,8 +310,7 @@ public final class QuicEndpoint implements PeerNetwork {
     private Future<Void> start() {
         KeyCertOptions keys = KeyCertOptions.wrap(new HandshakeKey(identity));
         TrustOptions trust = TrustOptions.wrap(new SelfSignedTrustManager());
-        var protocols = new ArrayList<>(Protocol.offer(settings.protocol()));
-        protocols.add(HelloHandshake.VERSION_PROTOCOL);
+        List<String> protocols = List.of(settings.protocol(), Protocol.UPGRADE);
         var clientConfig = new QuicClientConfig();
         int payloadBytes = payloadBytes();
         tune(clientConfig.getTransportConfig(), payloadBytes);
@@ -492,6 +490,10 @@ public final class QuicEndpoint implements PeerNetwork {
         return strangers;
     }
 
+    UpgradeChannel upgrades() {
+        return upgrades;
+    }
+
     StrangerLog strangerLog() {
         return strangerLog;
     }
@@ -566,6 +568,12 @@ public final class QuicEndpoint implements PeerNetwork {
         listen(lossListeners, listener);
     }
 
+    @Override
+    public void onOtherVersions(OtherVersions listener) {
+        Context owner = vertx.getOrCreateContext();
+        loop.runOnContext(_ -> upgrades.listen(owner, listener));
+    }
+
     private void listen(List<Consumer<PeerConnection>> listeners, Consumer<PeerConnection> listener) {
         Context owner = vertx.getOrCreateContext();
         Consumer<PeerConnection> onOwner = peer -> owner.runOnContext(_ -> listener.accept(peer));
@@ -584,14 +592,14 @@ public final class QuicEndpoint implements PeerNetwork {
     public Future<PeerConnection> connect(NodeId id) {
         return onLoop(() -> isOwn(id)
                 ? Future.succeededFuture(own)
-                : reach(id, addressBook.get(id)).map(peer -> peer));
+                : reach(id, addressBook.get(id)).compose(upgrades::requireSameVersion));
     }
 
     @Override
     public Future<PeerConnection> connect(Contact contact) {
         return onLoop(() -> isOwn(contact.id())
                 ? Future.succeededFuture(own)
-                : reach(contact.id(), contact).map(peer -> peer));
+                : reach(contact.id(), contact).compose(upgrades::requireSameVersion));
     }
 
     /** A command that takes no connections may have the key of the machine that it talks to. */
@@ -607,6 +615,9 @@ public final class QuicEndpoint implements PeerNetwork {
             return verdict == null || verdict.isComplete()
                     ? Future.succeededFuture(known)
                     : verdict.transform(_ -> reach(id, hint));
+        }
+        if (upgrades.openTo(id) instanceof QuicPeer other) {
+            return Future.succeededFuture(other);
         }
         List<Endpoint> hints = hint == null ? List.of() : hint.endpoints();
         boolean alone = hints.size() == 1
@@ -675,7 +686,7 @@ public final class QuicEndpoint implements PeerNetwork {
     @Override
     public Future<PeerConnection> connect(Endpoint target) {
         NodeId named = settings.bind() != null && target.equals(here()) ? nodeId() : target.peer();
-        return named != null ? connect(named) : onLoop(() -> dial(target).map(peer -> peer));
+        return named != null ? connect(named) : onLoop(() -> dial(target).compose(upgrades::requireSameVersion));
     }
 
     @Override
@@ -786,16 +797,26 @@ public final class QuicEndpoint implements PeerNetwork {
         stream.resume();
     }
 
+    private Frame.@Nullable Refused refusalOf(QuicPeer peer, StreamKind kind) {
+        if (!acceptors.kinds().contains(kind)) {
+            return new Frame.Refused(
+                    ErrorCode.UNSUPPORTED, "a " + settings.role().text() + " takes no streams of kind " + kind);
+        }
+        return peer.right().includes(Right.toOpen(kind))
+                ? null
+                : new Frame.Refused(
+                        ErrorCode.NOT_ALLOWED,
+                        "this needs the right '" + Right.toOpen(kind).text() + "', and this machine has '"
+                                + peer.right().text() + "'. Ask the swarm's owner for another invitation.");
+    }
+
     private void handOver(QuicPeer peer, StreamKind kind, QuicStream stream, Buffer rest) {
-        boolean isTaken = acceptors.kinds().contains(kind);
-        if (!isTaken || !peer.right().includes(Right.toOpen(kind))) {
-            var refusal = !isTaken
-                    ? new Frame.Refused(
-                            ErrorCode.UNSUPPORTED, "a " + settings.role().text() + " takes no streams of kind " + kind)
-                    : new Frame.Refused(
-                            ErrorCode.NOT_ALLOWED,
-                            "this needs the right '" + Right.toOpen(kind).text() + "', and this machine has '"
-                                    + peer.right().text() + "'. Ask the swarm's owner for another invitation.");
+        StreamAcceptors.Acceptor acceptor =
+                peer.isOfOtherVersion() ? upgrades.acceptor(peer, kind) : acceptors.sole(kind);
+        Frame.Refused refusal = peer.isOfOtherVersion() && acceptor == null
+                ? new Frame.Refused(ErrorCode.VERSION, upgrades.sentence(peer))
+                : refusalOf(peer, kind);
+        if (refusal != null) {
             stream.write(Buffer.buffer(FrameEncoder.toBytes(refusal)));
             stream.end();
             stream.abort(0);
@@ -808,7 +829,6 @@ public final class QuicEndpoint implements PeerNetwork {
             return;
         }
         stream.pause();
-        StreamAcceptors.Acceptor acceptor = acceptors.sole(kind);
         var frames = new QuicFrameStream(peer, kind, stream, acceptor == null ? loop : acceptor.owner());
         if (isStranger) {
             frames.limit(MAX_GUEST_FRAME_BYTES);
@@ -835,9 +855,14 @@ public final class QuicEndpoint implements PeerNetwork {
                     .streamHandler(stream -> openedByPeer(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}));
             peer.connection().closeHandler(_ -> lost(peer));
         }
+        if (peer.isOfOtherVersion()) {
+            upgrades.established(peer);
+            return;
+        }
         if (peer.isGuest() || isOwn(peer.id())) {
             return;
         }
+        upgrades.forget(peer.id());
         QuicPeer before = peers.get(peer.id());
         if (before == null || !before.isOpen()) {
             peers.put(peer.id(), peer);
@@ -872,6 +897,7 @@ public final class QuicEndpoint implements PeerNetwork {
     private void lost(QuicPeer peer) {
         peer.markClosed();
         connections.remove(peer);
+        upgrades.lost(peer);
         MigratingPath link = peer.link();
         if (link != null) {
             routing.later(link::close); // the codec has yet to send the close

@@ -68,7 +68,7 @@ final class QuicFrameStream implements FrameStream {
         this.stream = stream;
         this.owner = (ContextInternal) owner;
         this.loop = Objects.requireNonNull(Vertx.currentContext(), "not on an event loop");
-        this.decoder = new FrameDecoder(kind, peer.protocol(), this::memory);
+        this.decoder = new FrameDecoder(kind, this::memory);
         peer.streamOpened();
         transport = ((QuicStreamInternal) stream).channelHandlerContext();
         transport.channel().config().setRecvByteBufAllocator(reading);

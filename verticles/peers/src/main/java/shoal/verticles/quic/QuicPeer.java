@@ -16,17 +16,16 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
-import shoal.codec.wire.Protocol;
-import shoal.codec.wire.ProtocolExtension;
+import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.NetworkPath;
+import shoal.verticles.peer.OtherVersionException;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.TrafficCounters;
 
@@ -38,7 +37,7 @@ final class QuicPeer implements PeerConnection {
     private final QuicConnection connection;
     private final NodeId id;
     private final Said said;
-    private final Protocol protocol;
+    private final boolean isOfOtherVersion;
     private final Endpoint remote;
     private final boolean outgoing;
     private final boolean guest;
@@ -74,7 +73,7 @@ final class QuicPeer implements PeerConnection {
         this.id = id;
         this.said = said;
         this.pass = pass;
-        this.protocol = HelloHandshake.protocol(connection);
+        this.isOfOtherVersion = HelloHandshake.isOfOtherVersion(connection);
         InetSocketAddress seen = Ip.literal(HelloHandshake.remote(connection));
         this.link = endpoint.routing().linkOf(connection);
         this.tunnelled = link == null && seen != null && Ip.isAlias(seen);
@@ -83,19 +82,14 @@ final class QuicPeer implements PeerConnection {
         this.guest = guest;
     }
 
-    @Override
-    public Protocol protocol() {
-        return protocol;
+    /** Whether the connection belongs to the {@link UpgradeChannel}. */
+    boolean isOfOtherVersion() {
+        return isOfOtherVersion;
     }
 
     @Override
-    public boolean has(Feature feature) {
-        return said.introduction().has(feature);
-    }
-
-    @Override
-    public boolean has(ProtocolExtension extension) {
-        return said.introduction().features().contains(extension.text());
+    public PeerInfo info() {
+        return said.introduction().info();
     }
 
     @Override
@@ -239,6 +233,10 @@ final class QuicPeer implements PeerConnection {
 
     void streamClosed() {
         openStreams.decrementAndGet();
+        used();
+    }
+
+    void used() {
         usedNanos = System.nanoTime();
     }
 
@@ -262,6 +260,10 @@ final class QuicPeer implements PeerConnection {
 
     @Override
     public Future<Frame> ask(StreamKind kind, Frame question, Duration timeout) {
+        if (isOfOtherVersion && !UpgradeChannel.carries(question)) {
+            return Future.failedFuture(
+                    new OtherVersionException(this, endpoint.upgrades().sentence(this)));
+        }
         return RequestReply.ask((VertxInternal) endpoint.vertx(), this, kind, question, timeout);
     }
 

@@ -14,7 +14,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerRefusedException;
@@ -54,7 +53,7 @@ final class RelaySession implements RelayHandle {
 
     /** Completes when the relay has bound the ticket to this socket's address. */
     Future<RelaySession> register() {
-        if (!peer.has(Feature.RELAY)) {
+        if (!peer.info().takes(StreamKind.RELAY)) {
             fail(ErrorCode.UNSUPPORTED, " is no relay. Name a rendezvous, or start it with relay.serve=true.");
             return bound.future();
         }

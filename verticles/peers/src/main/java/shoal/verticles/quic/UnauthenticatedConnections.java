@@ -37,8 +37,7 @@ final class UnauthenticatedConnections {
     static final int ALLOWED_STREAMS = 16;
 
     /**
-     * The time for the handshake and the hello together. A JVM that starts on a busy machine can need over 10 s, and a node of 0.1 or
-     * 0.2 ends if it is cut off. A shorter time would guard nothing, since any stranger may stay this long as a guest.
+     * The time for the handshake and the hello together. A JVM that starts on a busy machine can need over 10 s. A shorter time would guard nothing, since any stranger may stay this long as a guest.
      */
     private static final Duration UNTIL_HELLO = Duration.ofSeconds(30);
 

@@ -18,7 +18,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.wake.Waking;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -185,10 +184,7 @@ public final class Sleepers extends VerticleBase {
     }
 
     private boolean isOurs(PeerConnection peer) {
-        return peer.protocol() != Protocol.V1
-                && peer.role() != Role.CLIENT
-                && peer.isTrusted()
-                && peer.cluster().equals(cluster);
+        return peer.role() != Role.CLIENT && peer.isTrusted() && peer.cluster().equals(cluster);
     }
 
     private void carryOut(Waking.Effect effect) {

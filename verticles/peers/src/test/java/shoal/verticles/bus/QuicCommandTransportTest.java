@@ -22,12 +22,10 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Introduction;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.quic.QuicEndpoint;
 
 /** Two processes without a common bus. */
@@ -50,9 +48,9 @@ final class QuicCommandTransportTest {
         other.close().await();
     }
 
-    private Side open(Vertx vertx, Role role, String cluster, Protocol newest) {
+    private Side open(Vertx vertx, Role role, String cluster) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), role, cluster, null, "test", newest.alpn());
+                new Endpoint("127.0.0.1", 0), List.of(), role, cluster, null, "test", Protocol.CURRENT);
         var side =
                 new Side(QuicEndpoint.open(vertx, Identity.create(), settings).await(), CommandBus.install(vertx));
         vertx.deployVerticle(new QuicCommandTransport(side.peers, side.bus, cluster, _ -> listedOnTheBus))
@@ -73,8 +71,8 @@ final class QuicCommandTransportTest {
 
     @Test
     void requestsAndBroadcastsTravelByQuic(Vertx vertx) throws InterruptedException {
-        Side coordinator = open(vertx, Role.COORDINATOR, "a", Protocol.NEWEST);
-        Side node = open(other, Role.NODE, "a", Protocol.NEWEST);
+        Side coordinator = open(vertx, Role.COORDINATOR, "a");
+        Side node = open(other, Role.NODE, "a");
         var heard = new LinkedBlockingQueue<String>();
         coordinator.bus.onBroadcast(heard::add).await();
         String ready =
@@ -103,8 +101,8 @@ final class QuicCommandTransportTest {
     @Test
     void aMemberThatTheBusHasLostIsReachedByQuic(Vertx vertx) throws InterruptedException {
         listedOnTheBus = true;
-        Side coordinator = open(vertx, Role.COORDINATOR, "a", Protocol.NEWEST);
-        Side node = open(other, Role.NODE, "a", Protocol.NEWEST);
+        Side coordinator = open(vertx, Role.COORDINATOR, "a");
+        Side node = open(other, Role.NODE, "a");
         var heard = new LinkedBlockingQueue<String>();
         coordinator.bus.onBroadcast(heard::add).await();
         assertTrue(refusal(coordinator, node).contains("No handlers"));
@@ -122,19 +120,7 @@ final class QuicCommandTransportTest {
 
     @Test
     void aToolOfNoClusterGivesNoCommands(Vertx vertx) {
-        String said =
-                refusal(open(vertx, Role.CLIENT, "", Protocol.NEWEST), open(other, Role.NODE, "a", Protocol.NEWEST));
+        String said = refusal(open(vertx, Role.CLIENT, ""), open(other, Role.NODE, "a"));
         assertTrue(said.contains("this cluster's members alone"), said);
-    }
-
-    @Test
-    void theNewestCommonVersionIsSpoken(Vertx vertx) {
-        Side coordinator = open(vertx, Role.COORDINATOR, "a", Protocol.NEWEST);
-        Side old = open(other, Role.NODE, "a", Protocol.V1);
-        String said = refusal(coordinator, old);
-        assertTrue(said.contains("only by the event bus"), said);
-        PeerConnection peer = coordinator.peers.connect(old.peers.nodeId()).await();
-        assertEquals(Protocol.V1, peer.protocol());
-        assertEquals(Introduction.NONE, peer.welcome().introduction());
     }
 }

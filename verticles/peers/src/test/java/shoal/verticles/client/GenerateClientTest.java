@@ -28,6 +28,7 @@ import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
@@ -96,7 +97,7 @@ class GenerateClientTest {
                         "",
                         null,
                         "test",
-                        QuicEndpoint.PROTOCOL)));
+                        Protocol.CURRENT)));
         endpoints.add(endpoint);
         endpoint.onStream(StreamKind.GENERATE, opened);
         return endpoint.bound();
@@ -252,7 +253,7 @@ class GenerateClientTest {
         QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(
                 own,
                 Identity.create(),
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", Protocol.CURRENT)));
         BlockingWait.await(endpoint.connect(listening(FrameStream::reset)));
         assertTrue(BlockingWait.close(endpoint, own, Duration.ofSeconds(30)));
     }

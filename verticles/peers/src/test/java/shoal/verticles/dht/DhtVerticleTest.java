@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Endpoint;
 import shoal.codec.dht.DhtKeys;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
@@ -36,7 +37,7 @@ class DhtVerticleTest {
                                     "c",
                                     null,
                                     "test",
-                                    QuicEndpoint.PROTOCOL))
+                                    Protocol.CURRENT))
                     .await();
             CommandBus bus = CommandBus.install(vertx);
             vertx.deployVerticle(new DhtVerticle(

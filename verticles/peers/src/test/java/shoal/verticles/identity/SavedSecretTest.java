@@ -14,7 +14,6 @@ import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
-import java.util.HexFormat;
 import java.util.List;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
@@ -23,8 +22,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
@@ -49,15 +48,6 @@ class SavedSecretTest {
         assertEquals(
                 ClusterSecret.of(TEXT.getBytes(StandardCharsets.UTF_8)).joinToken("c"),
                 read(saved).joinToken("c"));
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"80", "fffe", "efbbbf"})
-    void aBinarySecretKeepsItsMeaningWhateverItBeginsWith(String start) throws IOException {
-        byte[] bytes = HexFormat.of().parseHex(start + "91c30d0a7fe2005bb4a1c7093e88f1609a42");
-        assertEquals(
-                ClusterSecret.of(bytes).joinToken("c"),
-                read(bytes).readings().getLast().joinToken("c"));
     }
 
     @Test
@@ -99,7 +89,7 @@ class SavedSecretTest {
                                 "c",
                                 secret,
                                 "test",
-                                QuicEndpoint.PROTOCOL))
+                                Protocol.CURRENT))
                 .await();
     }
 

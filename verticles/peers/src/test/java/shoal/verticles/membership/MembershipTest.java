@@ -44,6 +44,7 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.people.Person;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -126,7 +127,7 @@ final class MembershipTest {
                                 "shoal",
                                 null,
                                 "test",
-                                QuicEndpoint.PROTOCOL,
+                                Protocol.CURRENT,
                                 admission,
                                 LocalSecret.ofUser()))
                 .await();
@@ -448,19 +449,6 @@ final class MembershipTest {
         assertEquals(List.of(attic.book.machine(), cellar.book.machine()), porch.book.administrators());
     }
 
-    @Test
-    void noAdministratorIsAppointedWhileAMemberIsNotKnownToFollowThem() throws Exception {
-        admit("attic", Right.COMPUTE);
-        Files.delete(owner.book.folder().resolve("versions.json"));
-        LocalSwarmRecords upgraded =
-                LocalSwarmRecords.open(directory.resolve("owner")).orElseThrow();
-        assertEquals(
-                List.of("attic"),
-                upgraded.toUpgrade().stream().map(Member::name).toList());
-        assertThrows(IllegalArgumentException.class, () -> new Administrator(upgraded).appoint("attic"));
-        assertFalse(upgraded.administration().hasActs());
-    }
-
     private static String add(Machine administrator, String name, boolean isKey) throws IOException {
         return new PeopleKeys(administrator.book.people())
                 .add(name, PeopleKeys.Rights.UNCHANGED, "", isKey)
@@ -517,8 +505,7 @@ final class MembershipTest {
     @Test
     void aMemberTakesALinkToItsAdministratorOnce() throws Exception {
         Machine attic = join("attic", Right.COMPUTE);
-        var exchange = new PersonLinks(
-                attic.peers, attic.book, new LegacyRecordMessages(vertx.getOrCreateContext(), attic.book));
+        var exchange = new PersonLinks(attic.peers, attic.book);
         var wish = new PageAccessMessage.RedeemLink(add(owner, "Ann", false), "iPhone");
         String key = exchange.redeem(wish).await().key();
         assertEquals(

@@ -23,10 +23,11 @@ import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
+import shoal.codec.wire.PeerInfo;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
@@ -70,7 +71,7 @@ public final class Crowd implements AutoCloseable {
                         .setHostnameVerificationAlgorithm("")
                         .setKeyCertOptions(KeyCertOptions.wrap(new HandshakeKey(Identity.create())))
                         .setTrustOptions(TrustOptions.wrap(new SelfSignedTrustManager()))
-                        .setApplicationLayerProtocols(List.of(QuicEndpoint.PROTOCOL)));
+                        .setApplicationLayerProtocols(List.of(Protocol.CURRENT)));
         client.bind(SocketAddress.inetSocketAddress(0, from)).await();
     }
 
@@ -111,14 +112,13 @@ public final class Crowd implements AutoCloseable {
         if (manner == Manner.SILENT) {
             return;
         }
-        List<String> features = manner == Manner.UNINVITED ? List.of() : List.of(Feature.GUEST.text());
         var hello = new Frame.Hello(
                 "a stranger's words",
                 Role.NODE,
                 "a stranger's words",
                 List.<Endpoint>of(),
                 Hash256.ZERO,
-                new Introduction(features, Introduction.NONE.membership()));
+                new Introduction(manner != Manner.UNINVITED, Introduction.NONE.membership(), PeerInfo.NONE));
         byte[] said = manner == Manner.MALFORMED ? new byte[] {63, 63, 63} : FrameEncoder.toBytes(hello);
         stream(connection, StreamKind.CONTROL.number()).onSuccess(control -> {
             control.write(Buffer.buffer(said));

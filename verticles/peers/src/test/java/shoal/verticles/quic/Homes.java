@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.relay.RelayBudget;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
@@ -96,7 +97,7 @@ final class Homes implements AutoCloseable {
                         "llama",
                         secret,
                         "test",
-                        QuicEndpoint.PROTOCOL,
+                        Protocol.CURRENT,
                         admission,
                         LocalSecret.ofUser())));
         opened.add(endpoint);

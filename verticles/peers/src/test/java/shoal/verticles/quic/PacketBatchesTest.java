@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
@@ -98,7 +99,7 @@ final class PacketBatchesTest {
 
     private QuicEndpoint open(Consumer<Channel> sockets) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "llama", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "llama", null, "test", Protocol.CURRENT);
         opened.add(BlockingWait.await(QuicEndpoint.open(vertx, Identity.create(), settings, sockets)));
         return opened.getLast();
     }

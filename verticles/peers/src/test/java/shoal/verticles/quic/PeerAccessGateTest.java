@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -25,6 +26,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Introduction;
+import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -92,7 +94,7 @@ final class PeerAccessGateTest {
     }
 
     private QuicEndpoint open(String user, @Nullable PeerAuthorizer admission) throws IOException {
-        return open(settings(user, Role.NODE, null, QuicEndpoint.PROTOCOL, admission));
+        return open(settings(user, Role.NODE, null, Protocol.CURRENT, admission));
     }
 
     private static String refusal(Future<?> attempt) {
@@ -106,7 +108,7 @@ final class PeerAccessGateTest {
     @Test
     void aForwarderLetsNobodyInAndTellsNothing() throws Exception {
         QuicEndpoint owner = open("ann", MEMBERS);
-        QuicEndpoint.Settings bobs = settings("bob", Role.NODE, null, QuicEndpoint.PROTOCOL, null);
+        QuicEndpoint.Settings bobs = settings("bob", Role.NODE, null, Protocol.CURRENT, null);
         bobs.local().findOrMake();
         try (var forwarder = new UdpPath(owner.bound(), Conditions.of(0, 0), 1)) {
             String told = refusal(open(bobs).connect(forwarder.entrance()));
@@ -134,7 +136,7 @@ final class PeerAccessGateTest {
                 "",
                 null,
                 "test",
-                QuicEndpoint.PROTOCOL,
+                Protocol.CURRENT,
                 null,
                 new LocalSecret(new Home(null), directory));
         assertTrue(refusal(owner.connect(open(bobs).bound())).endsWith("is no member of this swarm."));
@@ -143,9 +145,14 @@ final class PeerAccessGateTest {
     @Test
     void aMemberBehindAForwarderHasItsOwnRightAndIsNotLocal() throws IOException {
         var gate = new PeerAccessGate(
-                Identity.create().nodeId(), settings("ann", Role.NODE, null, QuicEndpoint.PROTOCOL, MEMBERS));
+                Identity.create().nodeId(), settings("ann", Role.NODE, null, Protocol.CURRENT, MEMBERS));
         var said = new QuicPeer.Said(
-                Role.NODE, "", List.of(), Hash256.ZERO, new Introduction(List.of(), MEMBERS.membership()), "");
+                Role.NODE,
+                "",
+                List.of(),
+                Hash256.ZERO,
+                new Introduction(false, MEMBERS.membership(), PeerInfo.NONE),
+                "");
         assertEquals(
                 new PeerAccessGate.Pass(Right.ASK, true, false),
                 gate.judge(Identity.create().nodeId(), said, LOOPBACK, false));
@@ -153,7 +160,7 @@ final class PeerAccessGateTest {
 
     @Test
     void aProofHoldsBetweenTwoIdsInOneDirectionOnThisMachine() throws IOException {
-        QuicEndpoint.Settings settings = settings("ann", Role.NODE, null, QuicEndpoint.PROTOCOL, MEMBERS);
+        QuicEndpoint.Settings settings = settings("ann", Role.NODE, null, Protocol.CURRENT, MEMBERS);
         ClusterSecret secret = settings.local().findOrMake();
         NodeId owner = Identity.create().nodeId();
         NodeId node = Identity.create().nodeId();
@@ -176,15 +183,14 @@ final class PeerAccessGateTest {
     }
 
     @Test
-    void theSettingThatTheRefusalNamesAdmitsTheFirstProtocol() throws IOException {
+    void theSettingThatTheRefusalNamesAdmitsARole() throws IOException {
         QuicEndpoint owner = open("ann", MEMBERS);
-        String first = Protocol.V1.alpn();
-        String told =
-                refusal(open(settings("bob", Role.NODE, null, first, null)).connect(owner.bound()));
+        String told = refusal(
+                open(settings("bob", Role.NODE, null, Protocol.CURRENT, null)).connect(owner.bound()));
         String file = told.replaceFirst(".*--set cluster.secretFile=", "")
                 .replace("$HOME", directory.resolve("ann").toString());
         var settings = new QuicEndpoint.Settings(
-                LOOPBACK, List.of(), Role.NODE, "", ClusterSecret.read(Path.of(file)), "test", first);
+                LOOPBACK, List.of(), Role.NODE, "", ClusterSecret.read(Path.of(file)), "test", Protocol.CURRENT);
         assertEquals(new Frame.Pong(), Homes.ping(await(open(settings).connect(owner.bound()))));
     }
 
@@ -196,7 +202,8 @@ final class PeerAccessGateTest {
         owner.tellBusMembers(() -> List.of(new Endpoint("127.0.0.1", 5701)));
         QuicEndpoint guest = open("bob", null);
         PeerConnection peer = await(guest.connectAsGuest(owner.bound()));
-        var features = new Introduction(List.of("members"), ByteBuffer.allocate(0));
+        var features = new Introduction(
+                false, ByteBuffer.allocate(0), new PeerInfo(Set.of(StreamKind.MEMBERS), Right.GUEST, false, false));
         assertEquals(
                 new Frame.Welcome("", Role.NODE, "", List.of(), guest.bound(), List.of(), Hash256.ZERO, features),
                 peer.welcome());

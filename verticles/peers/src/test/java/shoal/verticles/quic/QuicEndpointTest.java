@@ -40,6 +40,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
@@ -65,7 +66,7 @@ class QuicEndpointTest {
 
     @Test
     void eachSideKnowsTheOthersIdAndTheAnswerComesBack() {
-        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, Protocol.CURRENT);
         server.onStream(
                 StreamKind.DHT,
                 stream -> stream.onFrame(frame -> {
@@ -74,7 +75,7 @@ class QuicEndpointTest {
                     stream.end();
                 }));
         server.tellBusMembers(() -> List.of(new Endpoint("127.0.0.1", 5701)));
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         PeerConnection peer = await(client.connect(server.contact()));
         assertEquals(server.nodeId(), peer.id());
         assertEquals(Role.RENDEZVOUS, peer.role());
@@ -84,8 +85,8 @@ class QuicEndpointTest {
 
     @Test
     void theServerCanOpenStreamsToWhoDialled() throws Exception {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         client.onStream(
                 StreamKind.DHT,
                 stream -> stream.onFrame(_ -> {
@@ -101,16 +102,16 @@ class QuicEndpointTest {
 
     @Test
     void aPeerWithAnotherIdIsNotTaken() {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var somebodyElse = new Contact(Identity.create().nodeId(), List.of(server.bound()));
         refused(ErrorCode.LOST, "not " + somebodyElse.id().toShortHex(), client.connect(somebodyElse));
     }
 
     @Test
     void anotherClusterIsRefusedByName() {
-        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "alpaca", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "alpaca", null, Protocol.CURRENT);
         refused(ErrorCode.CLUSTER, "serves cluster 'llama', not 'alpaca'", client.connect(server.bound()));
     }
 
@@ -118,10 +119,10 @@ class QuicEndpointTest {
     void anotherSecretIsRefusedOnBothSides() {
         ClusterSecret one = ClusterSecret.of("0123456789abcdef".getBytes());
         ClusterSecret two = ClusterSecret.of("fedcba9876543210".getBytes());
-        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", one, QuicEndpoint.PROTOCOL);
-        QuicEndpoint plain = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint friend = open("127.0.0.1", Role.NODE, "llama", one, QuicEndpoint.PROTOCOL);
-        QuicEndpoint stranger = open("127.0.0.1", Role.NODE, "llama", two, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", one, Protocol.CURRENT);
+        QuicEndpoint plain = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, Protocol.CURRENT);
+        QuicEndpoint friend = open("127.0.0.1", Role.NODE, "llama", one, Protocol.CURRENT);
+        QuicEndpoint stranger = open("127.0.0.1", Role.NODE, "llama", two, Protocol.CURRENT);
         await(friend.connect(server.bound()));
         refused(ErrorCode.SECRET, "cluster.secretFile", stranger.connect(server.bound()));
         refused(ErrorCode.SECRET, "cluster.secretFile", friend.connect(plain.bound()));
@@ -130,16 +131,16 @@ class QuicEndpointTest {
     @Test
     void anotherVersionIsToldApart() {
         QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, "shoal/99");
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         refused(ErrorCode.VERSION, "speaks shoal/99", client.connect(server.bound()));
     }
 
     @Test
     void aTakenPortIsSaid() {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         Vertx another = Vertx.vertx(); // within one Vertx two servers would share the port
         var settings = new QuicEndpoint.Settings(
-                server.bound(), List.of(), Role.NODE, "llama", null, "test", QuicEndpoint.PROTOCOL);
+                server.bound(), List.of(), Role.NODE, "llama", null, "test", Protocol.CURRENT);
         var failure = assertThrows(
                 CompletionException.class, () -> await(QuicEndpoint.open(another, Identity.create(), settings)));
         await(another.close());
@@ -153,7 +154,7 @@ class QuicEndpointTest {
     @ValueSource(strings = {"192.0.2.1", "nobody.invalid"})
     void anAddressOfAnotherMachineIsSaid(String host) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint(host, 0), List.of(), Role.NODE, "llama", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint(host, 0), List.of(), Role.NODE, "llama", null, "test", Protocol.CURRENT);
         var failure = assertThrows(
                 CompletionException.class, () -> await(QuicEndpoint.open(vertx, Identity.create(), settings)));
         assertTrue(
@@ -165,8 +166,8 @@ class QuicEndpointTest {
 
     @Test
     void whoTakesNoSuchStreamsSaysSo() {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.CLIENT, "", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.CLIENT, "", null, Protocol.CURRENT);
         PeerConnection peer = await(client.connect(server.bound()));
         refused(
                 ErrorCode.UNSUPPORTED,
@@ -180,8 +181,8 @@ class QuicEndpointTest {
     /** A peer that refuses a kind of stream reads no more of it, so the question cannot be sent. */
     @Test
     void aRefusalThatComesBeforeTheQuestionIsItsAnswer() {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.CLIENT, "", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.CLIENT, "", null, Protocol.CURRENT);
         PeerConnection peer = await(client.connect(server.bound()));
         Duration bound = Duration.ofSeconds(5);
         FrameStream stream = await(peer.open(StreamKind.DHT));
@@ -201,11 +202,11 @@ class QuicEndpointTest {
 
     @Test
     void closesWithAndWithoutListening() {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         QuicEndpoint client = await(QuicEndpoint.open(
                 vertx,
                 Identity.create(),
-                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", QuicEndpoint.PROTOCOL)));
+                new QuicEndpoint.Settings(null, List.of(), Role.CLIENT, "", null, "test", Protocol.CURRENT)));
         PeerConnection peer = await(client.connect(server.bound()));
         await(client.close());
         assertFalse(peer.isOpen());
@@ -214,8 +215,8 @@ class QuicEndpointTest {
 
     @Test
     void bulkBytesArriveWholeOverIpv6Too() throws Exception {
-        QuicEndpoint server = open("::1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("::1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("::1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("::1", Role.NODE, "llama", null, Protocol.CURRENT);
         byte[] piece = new byte[1 << 20];
         new Random(7).nextBytes(piece);
         int count = 32;
@@ -245,8 +246,8 @@ class QuicEndpointTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void nothingWaitsToBeSentOnAStreamThatIsGivenUp(boolean bySender) throws Exception {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var asked = new CompletableFuture<FrameStream>();
         server.onStream(StreamKind.PIECES, stream -> stream.onFrame(_ -> asked.complete(stream)));
         server.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));
@@ -273,8 +274,8 @@ class QuicEndpointTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aStreamsEndIsHeardThoughItIsLostWithAnEarlierFrame(boolean askerEndsFirst) throws Exception {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var closed = new CountDownLatch(2);
         try (UdpPath path = new UdpPath(server.bound(), Conditions.of(0, 300), 1)) {
             BiFunction<Boolean, Supplier<Future<?>>, Future<?>> send = (isLost, packet) -> {
@@ -332,8 +333,8 @@ class QuicEndpointTest {
     /** Else a peer would be held for two, and kept as one when its connection is gone. */
     @Test
     void whoSaysWelcomeTwiceIsGivenUp() throws Exception {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var told = new CompletableFuture<PeerConnection>();
         server.onPeer(told::complete);
         var lost = new CountDownLatch(1);
@@ -370,11 +371,7 @@ class QuicEndpointTest {
 
     private QuicEndpoint open(Identity identity, QuicEndpoint.Timeouts timeout, int maxTaken) {
         QuicEndpoint endpoint = await(QuicEndpoint.open(
-                vertx,
-                identity,
-                settings("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL),
-                timeout,
-                maxTaken));
+                vertx, identity, settings("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT), timeout, maxTaken));
         opened.add(endpoint);
         return endpoint;
     }
@@ -401,8 +398,8 @@ class QuicEndpointTest {
 
     @Test
     void theFirstFrameChoosesTheVerticleForOthersAndForTheMachineItself() {
-        QuicEndpoint machine = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint other = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint machine = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint other = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var first = new Frame.OnDuty(Hash256.ZERO, Duty.SERVING, "");
         var second = new Frame.OnDuty(ROOT, Duty.STANDING_BY, "another leads");
         machine.onStream(StreamKind.GENERATE, stream -> stream.onFrame(_ -> stream.send(first)));
@@ -421,8 +418,8 @@ class QuicEndpointTest {
 
     @Test
     void answeredStreamsLeaveNoPooledBufferBehind() throws InterruptedException {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         int streams = 300;
         var closed = new CountDownLatch(2 * streams);
         server.onStream(
@@ -462,8 +459,8 @@ class QuicEndpointTest {
     @ParameterizedTest
     @ValueSource(strings = {"at the last frame", "at the end", "later"})
     void aStreamClosesOnBothSidesWheneverItsSecondEndComes(String when) throws InterruptedException {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         int streams = 200;
         var closed = new CountDownLatch(2 * streams);
         server.onStream(
@@ -497,8 +494,8 @@ class QuicEndpointTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aStageStreamClosesOnBothSidesWhenItsSenderEnds(boolean chosenByFirstFrame) throws InterruptedException {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         int streams = 20;
         var heardAndClosed = new CountDownLatch(3 * streams);
         Consumer<FrameStream> receiver =
@@ -523,8 +520,8 @@ class QuicEndpointTest {
     @Tag("deep")
     @Tag("transfers")
     void aConnectionOutlastsMoreResetsThanItHasStreamsAndKeepsNoneOfThem() throws InterruptedException {
-        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
-        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, QuicEndpoint.PROTOCOL);
+        QuicEndpoint server = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
+        QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var collected = new CountDownLatch(9_900); // Some of the last may still lie in a queue.
         Cleaner cleaner = Cleaner.create();
         server.onStream(

@@ -11,6 +11,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -57,7 +58,7 @@ class ReturnedPeerTest {
 
     private QuicEndpoint open(Identity key) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "c", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "c", null, "test", Protocol.CURRENT);
         return QuicEndpoint.open(vertx, key, settings, PATIENT, 16).await();
     }
 }

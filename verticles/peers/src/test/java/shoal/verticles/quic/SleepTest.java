@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.peer.PeerConnection;
@@ -49,7 +50,7 @@ class SleepTest {
                                 "c",
                                 null,
                                 "test",
-                                QuicEndpoint.PROTOCOL))
+                                Protocol.CURRENT))
                 .await();
     }
 }

@@ -29,6 +29,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.relay.RelayBudget;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.ClusterSecret;
@@ -80,7 +81,7 @@ final class UnauthenticatedConnectionsTest {
                         "llama",
                         SECRET,
                         "test",
-                        QuicEndpoint.PROTOCOL),
+                        Protocol.CURRENT),
                 new QuicEndpoint.Timeouts(LONG, Duration.ofMillis(100), LONG, guestsStay),
                 8));
         owners.add(owner);

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -93,7 +94,7 @@ class WakeVerticleTest {
 
     private QuicEndpoint open(Role role) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), role, "c", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint("127.0.0.1", 0), List.of(), role, "c", null, "test", Protocol.CURRENT);
         return QuicEndpoint.open(vertx, Identity.create(), settings).await();
     }
 }

@@ -21,6 +21,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.OverlaidModel;
 import shoal.bridge.model.Presence;
 import shoal.bridge.model.Stage;
+import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Claim;
@@ -172,7 +173,8 @@ final class Auditor {
                         layers.stage(),
                         wish.setup(),
                         wish.choosing(),
-                        () -> Tokenizers.of(layers.file().header()))
+                        sampling -> Sampler.of(
+                                sampling, () -> Tokenizers.of(layers.file().header())))
                 : take(wish);
         try {
             sequence.add(wish.rows());

@@ -8,7 +8,6 @@ import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -23,7 +22,6 @@ import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -53,7 +51,7 @@ public final class CommandVerticle extends VerticleBase {
      * What this process may use, and with which kernels it computes; a role that computes nothing has none.
      *
      * @param name of the machine in its swarm's roster; empty without one
-     * @param architectures it may block
+     * @param cache it may block
      */
     public record Offer(
             String name,
@@ -61,7 +59,7 @@ public final class CommandVerticle extends VerticleBase {
             String kernels,
             List<Result.ComputeDevice> devices,
             Supplier<List<Result.Speed>> speeds,
-            Supplier<List<String>> architectures,
+            Supplier<Result.KvCacheOffer> cache,
             Supplier<Result.@Nullable Paging> paging,
             BooleanSupplier onBattery,
             BooleanSupplier inUse) {}
@@ -137,15 +135,10 @@ public final class CommandVerticle extends VerticleBase {
             case Command.Trace trace -> bus.ask(BusAddresses.TRACE, trace);
             case Command.LoadShard load -> {
                 bus.tell(BusAddresses.LOADING, load);
-                yield bus.ask(
-                        BusAddresses.LOAD_SHARD,
-                        new StageMessage.WithCache<>(load, EnvelopeCodec.asksForInt8Cache(text)));
+                yield bus.ask(BusAddresses.LOAD_SHARD, load);
             }
             case Command.UnloadShard unload -> bus.ask(BusAddresses.UNLOAD_SHARD, unload);
-            case Command.ExecuteTask task ->
-                bus.ask(
-                        BusAddresses.EXECUTE_TASK,
-                        new StageMessage.WithCache<>(task, EnvelopeCodec.asksForInt8Cache(text)));
+            case Command.ExecuteTask task -> bus.ask(BusAddresses.EXECUTE_TASK, task);
             case Command.StandBy stand -> bus.ask(BusAddresses.STAND_BY, stand);
             case Command.ShareExperts order -> bus.ask(BusAddresses.SHARE_EXPERTS, order);
             case Command.Generate generate -> bus.ask(BusAddresses.GENERATE, generate);
@@ -218,9 +211,7 @@ public final class CommandVerticle extends VerticleBase {
                 endpoint.contact(),
                 machine.devices(),
                 machine.speeds().get(),
-                Set.of(ActivationType.values()),
-                true,
-                machine.architectures().get(),
+                machine.cache().get(),
                 machine.name(),
                 links,
                 machine.paging().get(),

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
+import shoal.bridge.kernel.SumOrder;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
 import shoal.codec.draft.LongestMatch;
 import shoal.codec.draft.Proposal;
@@ -20,7 +20,6 @@ import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineSettings;
-import shoal.codec.serving.KvTransport;
 import shoal.codec.serving.LayerHolders;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Surroundings;
@@ -126,7 +125,7 @@ record CoordinatorLookups(
             if (node == null) {
                 return null;
             }
-            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels(), node.activations()));
+            hops.add(new Pipeline.Hop(shard, node.contact(), node.kernels()));
         }
         return new Pipeline(route.epoch(), hops);
     }
@@ -164,18 +163,12 @@ record CoordinatorLookups(
     @Override
     public boolean sharesPages(NodeId node) {
         return members.working().stream()
-                .anyMatch(
-                        each -> each.node().equals(node) && each.architectures().contains(Abilities.SHARED_PAGES));
+                .anyMatch(each -> each.node().equals(node) && each.cache().sharesPages());
     }
 
     @Override
     public boolean computeAlike(NodeId one, NodeId other) {
         return arithmetics.computeAlike(model, one, other);
-    }
-
-    @Override
-    public boolean hasMetUnnamedCache() {
-        return arithmetics.hasMetUnnamedCache();
     }
 
     @Override
@@ -204,8 +197,23 @@ record CoordinatorLookups(
     }
 
     @Override
-    public KvTransport openKvNetwork() {
-        return caches.open();
+    public List<NodeId> lenders() {
+        return caches.lenders();
+    }
+
+    @Override
+    public boolean keepsAnyLayers(NodeId node) {
+        return caches.keepsAnyLayers(node);
+    }
+
+    @Override
+    public String cpuOrder() {
+        return SumOrder.NAME;
+    }
+
+    @Override
+    public boolean wantsInt8Cache() {
+        return arithmetics.isInt8();
     }
 
     /** Whoever names a number of nodes has asked for one pipeline through them. */

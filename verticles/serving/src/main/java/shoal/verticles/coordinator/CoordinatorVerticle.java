@@ -6,7 +6,6 @@ import io.vertx.core.VerticleBase;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -83,7 +82,6 @@ public final class CoordinatorVerticle extends VerticleBase {
     private Tracer tracer = Tracer.OFF;
     private ModelOrigin origin;
     private Supplier<List<Frame.FileEntry>> generators;
-    private BooleanSupplier hasOlderMembers;
     private KvCacheTypeUpdater cache;
     private ResidencyEffect.Start task;
     private Consumer<Runner> listener;
@@ -127,7 +125,6 @@ public final class CoordinatorVerticle extends VerticleBase {
      * Call it before the verticle is deployed.
      *
      * @param others the swarm's models that generate text, among which one may draft
-     * @param olderMembers as for {@link KvCacheTypeSelector}
      * @param hasTime to warm up, since no request waits yet
      * @param reports is told how this coordinator is, at each change
      * @param shared by the machine's coordinators
@@ -135,14 +132,12 @@ public final class CoordinatorVerticle extends VerticleBase {
     public CoordinatorVerticle inMachine(
             ModelOrigin known,
             Supplier<List<Frame.FileEntry>> others,
-            BooleanSupplier olderMembers,
             ResidencyEffect.Start given,
             boolean hasTime,
             Consumer<Runner> reports,
             TensorParallelAssignments shared) {
         origin = known;
         generators = others;
-        hasOlderMembers = olderMembers;
         task = given;
         warmsUp = hasTime;
         listener = reports;
@@ -154,17 +149,13 @@ public final class CoordinatorVerticle extends VerticleBase {
     public Future<?> start() {
         driver = new CoordinatorDriver(vertx);
         cache = new KvCacheTypeUpdater(
-                new KvCacheTypeSelector(profile.compute().cache(), hasOlderMembers),
-                endpoint,
-                driver,
-                () -> loading.rejoin());
-        cache.watchCoordinators(endpoint, profile.cluster().name());
-        var commands = new NodeCommandClient(bus, endpoint.nodeId(), cache.choice::isInt8);
+                new KvCacheTypeSelector(profile.compute().cache()), driver, () -> loading.rejoin());
+        var commands = new NodeCommandClient(bus, endpoint.nodeId());
         finder = new ModelFinder(vertx, endpoint, bus, profile, preset, origin);
         projectors = new ProjectorFinder(vertx, endpoint, bus, profile, origin);
         upkeep = new PlacementDriver(endpoint, bus, profile, commands, finder, orders, cache, driver);
         journal = new JournalReplicationStreams(endpoint, bus, profile, preset, driver);
-        stages = new CoordinatorStageStreams(endpoint, commands, driver, cache::complete);
+        stages = new CoordinatorStageStreams(endpoint, commands, driver);
         var prediction = new ExpertPrediction(vertx, profile, driver, stages);
         Audits audits = upkeep.audits();
         engine = new EngineDriver(driver, stages, audits, upkeep.prefixes(), prediction, drafts, tracer);

@@ -25,7 +25,6 @@ import shoal.codec.serving.CoordinatorInput;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.StreamKind;
@@ -62,7 +61,6 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     /** Coordinators that must not see prompts learn only that this one leads. If they were refused, they would take the model over. */
     private final Set<FrameStream> keptOut = new HashSet<>();
 
-    private final Set<NodeId> outdated = new HashSet<>();
     private List<Contact> known = List.of();
     private boolean searches;
     private boolean stopped;
@@ -168,7 +166,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
             }
             watch.over(from);
         }
-        driver.feed(new CoordinatorInput.JournalFrame(from.id(), stream.peer().has(Feature.TAKEOVER), frame));
+        driver.feed(new CoordinatorInput.JournalFrame(from.id(), frame));
     }
 
     private void closed(NodeId from, FrameStream stream) {
@@ -258,10 +256,6 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
                     "coordinator {} is not in coordinator.privateNodes, and is not told of answers",
                     peer.id().toShortHex());
         } else {
-            if (preset.changesAnswers() && !peer.has(Feature.PRESETS) && outdated.add(peer.id())) {
-                LOG.warn(
-                        "the standby runs an older Shoal, which would answer without this model's system prompt, parameters and chat template. Update Shoal there.");
-            }
             drop(peer.id());
             followers.put(peer.id(), stream);
             stream.onClose(() -> {

@@ -1,22 +1,14 @@
 package shoal.verticles.coordinator;
 
-import io.vertx.core.Future;
-import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.serving.Coordinator;
 import shoal.codec.serving.EngineInput;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
 import shoal.verticles.coordinator.model.NodeArithmetics;
-import shoal.verticles.coordinator.model.NodeArithmetics.OlderNode;
 import shoal.verticles.coordinator.model.ServedModel;
-import shoal.verticles.coordinator.prefixes.OlderNodeProbe;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
-import shoal.verticles.peer.PeerConnection;
-import shoal.verticles.peer.PeerNetwork;
 
 /**
  * Keeps a coordinator's {@link KvCacheTypeSelector} and {@link NodeArithmetics} up to date. It never changes the choice under a running
@@ -28,7 +20,6 @@ final class KvCacheTypeUpdater {
     final KvCacheTypeSelector choice;
     final NodeArithmetics arithmetics;
 
-    private final OlderNodeProbe probe;
     private final CoordinatorDriver driver;
     private final Runnable rejoin;
     private boolean hasStages;
@@ -36,45 +27,18 @@ final class KvCacheTypeUpdater {
     private String toldObstacle = "";
 
     /** @param rejoin has the stages set up anew */
-    KvCacheTypeUpdater(KvCacheTypeSelector choice, PeerNetwork peers, CoordinatorDriver driver, Runnable rejoin) {
+    KvCacheTypeUpdater(KvCacheTypeSelector choice, CoordinatorDriver driver, Runnable rejoin) {
         arithmetics = new NodeArithmetics(choice);
-        probe = new OlderNodeProbe(peers);
         this.choice = choice;
         this.driver = driver;
         this.rejoin = rejoin;
     }
 
-    /** The nodes tell their abilities, and other coordinators are known by their hellos. */
-    void watchCoordinators(PeerNetwork peers, String cluster) {
-        peers.onPeer(peer -> met(peer, cluster));
-        peers.connected().onSuccess(all -> all.forEach(peer -> met(peer, cluster)));
-    }
-
-    private void met(PeerConnection peer, String cluster) {
-        choice.metCoordinator(peer.id(), peer.isCoordinatorOf(cluster) && !peer.has(ProtocolExtension.KV));
-    }
-
     void heard(Result.Capabilities node) {
         arithmetics.heard(node);
-        if (NodeArithmetics.isOlder(node)) {
-            learn(node.node());
-        }
         if (choice.heard(node)) {
             review();
         }
-    }
-
-    private Future<Optional<OlderNode>> learn(NodeId node) {
-        return probe.ask(node).onSuccess(older -> older.ifPresent(told -> arithmetics.heard(node, told)));
-    }
-
-    /** Adds to a node's answer what an older version leaves out of its arithmetic. */
-    Future<Result.TaskAccepted> complete(NodeId node, Result.TaskAccepted task) {
-        return learn(node)
-                .onSuccess(older -> older.ifPresent(_ -> arithmetics.heard(node, task)))
-                .map(older -> older.map(told -> NodeArithmetics.complete(
-                                task, node, told, driver.knownModel().shortRopeContext()))
-                        .orElse(task));
     }
 
     /** Whether a change of the choice waits, so that {@link #review} should be called often. */

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -58,7 +57,6 @@ final class ModelStateReporter {
     /** What each node had for this model when the pipeline was set up. */
     private final Map<NodeId, Long> offered = new HashMap<>();
 
-    private Set<NodeId> barred = Set.of();
     private Runner told = Runner.STARTING;
     private boolean lean;
     private boolean hasMet;
@@ -82,7 +80,7 @@ final class ModelStateReporter {
         this.task = task;
         this.listener = listener;
         members = upkeep.members();
-        members.leaveAlone(node -> ended || barred.contains(node));
+        members.leaveAlone(_ -> ended);
         members.onLateReport(node -> {
             if (driver.engine() != null && offered.containsKey(node) && hasOtherShare()) {
                 rejoin();
@@ -101,18 +99,7 @@ final class ModelStateReporter {
     }
 
     void steer(ResidencyEffect.Steer order) {
-        Set<NodeId> before = barred;
-        barred = order.barred();
         lean = order.lean();
-        for (NodeId node : barred) {
-            upkeep.watch().release(node);
-            if (members.get(node) != null) {
-                upkeep.lost(node, "an older Shoal serves the model there alone");
-            }
-        }
-        before.stream()
-                .filter(node -> !barred.contains(node))
-                .forEach(node -> members.ask(node, "no longer serves the model alone"));
         if (driver.engine() == null) {
             // A standby places nothing, and asks the nodes before its first plan.
             driver.feed(new UpkeepInput.Room(lean, false));
@@ -183,7 +170,7 @@ final class ModelStateReporter {
         }
     }
 
-    /** Machines drop the layers by themselves. Roles and older versions are told to. */
+    /** Machines drop the layers by themselves. Roles are told to. */
     Future<Boolean> retire(boolean unloads) {
         ServedModel model = unloads && driver.engine() != null ? driver.model() : null;
         ended = true;
@@ -232,27 +219,17 @@ final class ModelStateReporter {
 
     private Runner runner() {
         if (!(driver.state() instanceof Coordinator state)) {
-            return new Runner(
+            return Runner.withoutModel(
                     notFound ? Runner.State.NOT_FOUND : Runner.State.STARTING,
-                    null,
-                    null,
-                    false,
-                    false,
-                    List.of(),
-                    List.of(),
-                    "",
                     new CoordinatorCard(
-                            peers.nodeId(), task.file(), null, Duty.NOT_READY, false, driver.whyNotReady(), true));
+                            peers.nodeId(), task.file(), null, Duty.NOT_READY, false, driver.whyNotReady()));
         }
-        List<NodeId> nodes = state.ready() instanceof Pipeline pipeline && state.engine() instanceof Engine engine
+        ModelServingNodes nodes = state.ready() instanceof Pipeline pipeline && state.engine() instanceof Engine engine
                 ? new ModelServingNodes(
-                                pipeline.hops().stream()
-                                        .map(hop -> hop.node().id())
-                                        .toList(),
-                                List.copyOf(engine.replicaNodes()),
-                                engine.pipelines())
-                        .toList()
-                : List.of();
+                        pipeline.hops().stream().map(hop -> hop.node().id()).toList(),
+                        List.copyOf(engine.replicaNodes()),
+                        engine.pipelines())
+                : ModelServingNodes.NONE;
         boolean busy = state.requestCount() > 0;
         Runner.State now = state.loadState(upkeep::fitsAlone, hasMet && !members.awaitsNode());
         ServedModel model = driver.knownModel();
@@ -261,11 +238,9 @@ final class ModelStateReporter {
                 now,
                 model.manifest().modelRoot(),
                 state.succession().leader(),
-                false,
                 busy,
                 nodes,
-                MachineShortage.toList(
-                        peers.nodeId(),
+                MachineShortage.of(
                         now,
                         state.reconciler().waitsForNodes(),
                         state.reconciler().workingNodes()),

@@ -61,7 +61,6 @@ import shoal.verticles.coordinator.nodes.NodeCommandClient;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.coordinator.placement.ExpertAssignments;
 import shoal.verticles.coordinator.placement.PlacementService;
-import shoal.verticles.coordinator.placement.PrefillNodeFinder;
 import shoal.verticles.coordinator.placement.ShardLoadClient;
 import shoal.verticles.coordinator.prefixes.QuicKvTransport;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
@@ -118,7 +117,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         prefixes = new QuicKvTransport(endpoint, profile, driver, audits.bans()::isBarred);
         members.bar(audits.bans()::isBarred);
         members.exclude(node -> driver.engine() != null && !state().succession().mayUse(node));
-        loading = new ShardLoadClient(endpoint, bus, commands, members, finder);
+        loading = new ShardLoadClient(endpoint, bus, commands, members, finder, cache.choice::isInt8);
         groups = new TensorParallelController(
                 endpoint,
                 members,
@@ -172,7 +171,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     /** The coordinator has begun, and has heard of no node yet. */
     void found(ServedModel known) {
-        members.require(known.needs());
+        members.require(known::whyUnfit);
         reconciler().speeds().describe(LayerWork.of(known.finestParts()));
         reconciler()
                 .expect(
@@ -536,9 +535,8 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         noteProbes();
         Collection<Result.Capabilities> nodes = members.working();
         return state().situation(nodes.stream()
-                .filter(node -> PrefillNodeFinder.mayCompute(node, profile)
-                        && !node.standsBack()
-                        && !cache.choice.mustWait(node))
+                .filter(node ->
+                        profile.coordinator().trusts(node.node()) && !node.standsBack() && !cache.choice.mustWait(node))
                 .map(Result.Capabilities::node)
                 .collect(Collectors.toSet()));
     }

@@ -2,14 +2,11 @@ package shoal.verticles.group;
 
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
-import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import shoal.bridge.kernel.host.HostKernels;
-import shoal.bridge.model.Corrections;
-import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -17,7 +14,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
-import shoal.codec.gguf.Gguf;
 import shoal.codec.group.Assignment;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
@@ -225,17 +221,6 @@ public final class GroupVerticle extends VerticleBase {
         throw noOrders();
     }
 
-    /** What a leader and its helpers compare. A corrected model has the steps of Shoal 0.5, and other numbers. */
-    static Hash256 agreement(Hash256 schedule, Gguf header) {
-        return Corrections.applyTo(header)
-                ? Hash256.sha256(Arithmetic.parse(schedule.toHex())
-                        .withCorrected(Arithmetic.Corrected.YES)
-                        .text()
-                        .getBytes(StandardCharsets.UTF_8))
-                : schedule;
-    }
-
-    /** An old leader looks for these very words. */
     static CommandException noOrders() {
         return new CommandException(ErrorCode.NOT_READY, "it has no such orders yet");
     }

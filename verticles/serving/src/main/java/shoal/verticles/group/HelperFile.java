@@ -11,7 +11,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletionException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.MatrixDevice;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.host.HeldRows;
@@ -98,7 +98,7 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     }
 
     private void fetchRows() {
-        List<HeldRows> rows = helper(1, CacheFormat.F32).rows();
+        List<HeldRows> rows = helper(1, CacheType.F32).rows();
         var ranges = new ArrayList<ByteRange>();
         noted = ranges;
         rows.forEach(HeldRows::await);
@@ -142,10 +142,10 @@ final class HelperFile implements ArrivingBytes, AutoCloseable {
     }
 
     /** A helper with an empty cache. Its rows do not depend on the two settings. */
-    HelperStage helper(int contextLength, CacheFormat cacheType) {
+    HelperStage helper(int contextLength, CacheType cacheType) {
         var source = new ArrivingModel(file, this, true);
         StageProgram program =
-                Architectures.program(source, group.layers(), StageSettings.of(kernels, contextLength, cacheType));
+                Architectures.program(source, group.layers(), new StageSettings(kernels, contextLength, cacheType));
         source.readVectors(group.layers().last());
         return kernels.helper(program, group.deal(), rank, offload);
     }

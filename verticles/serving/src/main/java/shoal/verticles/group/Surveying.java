@@ -11,7 +11,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.mesh.Handshakes;
 import shoal.verticles.mesh.LinkSpeed;
@@ -49,9 +48,6 @@ final class Surveying {
 
     static Future<GroupMessage> gauge(Surroundings around, Contact other) {
         return around.peers().connect(other).compose(peer -> {
-            if (!peer.has(Feature.GROUP_RATES)) {
-                return Future.succeededFuture(GroupMessage.Rate.UNKNOWN);
-            }
             String host = Surroundings.hostOf(peer);
             Hash256 key = Surroundings.newKey();
             return peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Expect(key)), ANSWER)

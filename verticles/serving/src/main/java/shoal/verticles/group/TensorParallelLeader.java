@@ -31,7 +31,6 @@ import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.StreamKind;
-import shoal.codec.wire.UncodedFailures;
 import shoal.verticles.mesh.MeshPort;
 import shoal.verticles.peer.PeerRefusedException;
 
@@ -145,8 +144,8 @@ final class TensorParallelLeader implements Membership {
                     group.deal(),
                     rank,
                     open.contextLength(),
-                    lead.cacheFormat().label(),
-                    GroupVerticle.agreement(lead.schedule(), open.source().header()),
+                    lead.cacheType().label(),
+                    lead.schedule(),
                     key);
             asked.add(ask(rank, invite, GroupMessage.Listening.class, INVITATION)
                     .compose(listening -> probe(rank, listening.port()).map(listening))
@@ -236,9 +235,7 @@ final class TensorParallelLeader implements Membership {
 
     private void troubled(int rank, Throwable failure) {
         String told = String.valueOf(failure.getMessage());
-        ErrorCode code = failure instanceof PeerRefusedException refusal
-                ? UncodedFailures.ofInvitation(refusal.code(), told)
-                : ErrorCode.INTERNAL;
+        ErrorCode code = failure instanceof PeerRefusedException refusal ? refusal.code() : ErrorCode.INTERNAL;
         boolean passes = code == ErrorCode.WAITING || code == ErrorCode.NOT_READY;
         String why = code == ErrorCode.WAITING ? GroupMessage.Standing.FETCHING : told;
         if (!passes) {

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.group.Mesh;
 import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
@@ -117,11 +117,9 @@ final class TensorParallelWorker implements Membership {
         HelperFile held = file.result();
         Future<GroupMessage> listening = idle.transform(_ -> Blocking.run(around.context(), "invited", () -> {
                     held.load();
-                    HelperStage helper = held.helper(invite.contextLength(), CacheFormat.of(invite.cacheType()));
-                    if (!GroupVerticle.agreement(helper.schedule(), held.header())
-                            .equals(invite.schedule())) {
-                        throw new CommandException(
-                                "its version computes this model in other steps; give both machines the same version");
+                    HelperStage helper = held.helper(invite.contextLength(), CacheType.of(invite.cacheType()));
+                    if (!helper.schedule().equals(invite.schedule())) {
+                        throw new CommandException("it computes this model in other steps than its leader");
                     }
                     return Map.entry(helper, around.port().port());
                 }))

@@ -15,7 +15,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -150,9 +149,7 @@ public final class HoldersVerticle extends VerticleBase {
     }
 
     private void follow(PeerConnection peer) {
-        if (peer.has(Feature.EXPERTS)
-                && (peer.is(Role.NODE) || peer.is(Role.RENDEZVOUS))
-                && network.isColleague(peer)) {
+        if ((peer.is(Role.NODE) || peer.is(Role.RENDEZVOUS)) && network.isColleague(peer)) {
             sources().forEach(source -> source.client().follow(peer));
         }
     }

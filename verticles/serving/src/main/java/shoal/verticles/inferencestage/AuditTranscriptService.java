@@ -68,7 +68,7 @@ record AuditTranscriptService(PeerNetwork endpoint, Profile profile, StageRegist
                         task.term().model(),
                         file,
                         stage.stage().arithmetic().textInClaims(),
-                        stage.stage().cacheFormat());
+                        stage.stage().cacheType());
     }
 
     private static Map.Entry<Command.ExecuteTask, PipelineStage> find(

@@ -4,7 +4,6 @@ import io.vertx.core.Context;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.command.Command;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 
@@ -26,14 +25,10 @@ final class ExpertPagingReporter {
         this.coordinator = coordinator;
     }
 
-    /** Sends the first report, by which the coordinator learns that the stage pages. Null if it does not, or the coordinator is older. */
+    /** Sends the first report, by which the coordinator learns that the stage pages. Null if it does not. */
     static @Nullable ExpertPagingReporter begin(
             Context context, @Nullable StageExpertPaging paging, Command.ExecuteTask task, FrameStream coordinator) {
         if (paging == null) {
-            return null;
-        }
-        paging.setUnderstood(coordinator.peer().has(Feature.PAGING));
-        if (!paging.isUnderstood()) {
             return null;
         }
         var reports = new ExpertPagingReporter(context, paging, task, coordinator);

@@ -20,7 +20,7 @@ final class FrameReassembler {
     FrameReassembler(FrameStream stream, BiConsumer<Frame, @Nullable PooledBuffer> handler) {
         this.stream = stream;
         this.handler = handler;
-        decoder = new FrameDecoder(StreamKind.STAGE, stream.peer().protocol(), this::lend);
+        decoder = new FrameDecoder(StreamKind.STAGE, this::lend);
     }
 
     void take(Frame.CopySlice slice) {

@@ -25,7 +25,6 @@ import shoal.bridge.kernel.CacheLostException;
 import shoal.bridge.kernel.StageLostException;
 import shoal.bridge.model.ContextExceededException;
 import shoal.bridge.model.Stage;
-import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
@@ -40,11 +39,12 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
-import shoal.codec.wire.ProtocolExtension;
+import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Slice;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TextBatchHead;
 import shoal.codec.wire.ToStage;
+import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
@@ -304,8 +304,7 @@ public final class InferenceStageVerticle extends VerticleBase {
 
     // ------------------------------------------------------------------------------------------- set-up
 
-    private Future<Result.TaskAccepted> executeTask(StageMessage.WithCache<Command.ExecuteTask> wish) {
-        Command.ExecuteTask task = wish.command();
+    private Future<Result.TaskAccepted> executeTask(Command.ExecuteTask task) {
         var key = new Key(task.pipeline(), task.stage());
         if (task.close()) {
             Member known = members.get(key);
@@ -325,25 +324,25 @@ public final class InferenceStageVerticle extends VerticleBase {
                     "this node is part of " + MAX_MEMBERS + " pipelines already; ask again when one has ended"));
         }
         if (task.section()) {
-            return switchCache(wish)
+            return switchCache(task)
                     .compose(_ ->
                             compute.run(() -> Optional.ofNullable(host.openSection(task.infoHash(), task.layers()))))
                     .compose(section -> section.map(stage -> joinSection(key, task, stage))
                             .orElse(Future.succeededFuture(Result.TaskAccepted.closed(task.pipeline(), task.stage()))));
         }
-        return stageOf(wish)
+        return stageOf(task)
                 // A stage is replaced only once all its layers are here.
-                .compose(stage -> host.hasCache(stage, wish.int8()) || !(comingFor(task) instanceof Opening load)
+                .compose(stage -> host.hasCache(stage, task.int8Cache()) || !(comingFor(task) instanceof Opening load)
                         ? Future.succeededFuture()
                         : load.whole())
-                .compose(_ -> switchCache(wish))
+                .compose(_ -> switchCache(task))
                 .map(_ -> found(task))
                 .compose(stage -> StageOutputSink.open(endpoint, task).compose(ways -> join(key, task, stage, ways)));
     }
 
     /** Gives all of the file's stages the KV cache that the task asks for. What they hold in another one is lost. */
-    private Future<?> switchCache(StageMessage.WithCache<Command.ExecuteTask> wish) {
-        List<Stage> stale = host.withOtherCache(wish.command().infoHash(), wish.int8());
+    private Future<?> switchCache(Command.ExecuteTask task) {
+        List<Stage> stale = host.withOtherCache(task.infoHash(), task.int8Cache());
         if (stale.isEmpty()) {
             return Future.succeededFuture();
         }
@@ -353,7 +352,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         return compute.run(() -> {
                     for (Stage stage : stale) {
                         shelf.drop(stage);
-                        host.reopen(stage, wish.int8());
+                        host.reopen(stage, task.int8Cache());
                     }
                     return null;
                 })
@@ -392,14 +391,6 @@ public final class InferenceStageVerticle extends VerticleBase {
         if (known != null) {
             known.ways().end();
         }
-        if (known == null
-                && !(stage.isFirst() && stage.isLast())
-                && stage.arithmetic().corrected() == Arithmetic.Corrected.YES
-                && !ways.coordinator().peer().has(ProtocolExtension.KV)) {
-            // Such a coordinator cannot tell that its stages differ.
-            LOG.warn("the coordinator runs Shoal 0.5 or older, which computes this model otherwise than its publisher;"
-                    + " answers may mix both ways until all machines are upgraded");
-        }
         PipelineStage runs = known != null ? known.stage() : pipelineStage(task, stage);
         KvBackupSender copies = known != null ? known.copies() : new KvBackupSender(vertx, endpoint, compute, runs);
         members.put(
@@ -426,8 +417,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                             fresh ? shelf.held(task.pipeline(), stage, task::isCopiedStage) : Result.HeldCopies.NONE,
                             room.contextLength(),
                             room.snapshotPages(),
-                            !task.section() && stage.draftBlock() != null,
-                            true);
+                            !task.section() && stage.draftBlock() != null);
                 })
                 .andThen(_ -> work.end());
     }
@@ -459,8 +449,7 @@ public final class InferenceStageVerticle extends VerticleBase {
                 .paged(host.expertCache(stage), StageExpertPaging.TIMEOUT_NANOS);
     }
 
-    private Future<Stage> stageOf(StageMessage.WithCache<Command.ExecuteTask> wish) {
-        Command.ExecuteTask task = wish.command();
+    private Future<Stage> stageOf(Command.ExecuteTask task) {
         Stage known = host.find(task.infoHash(), task.layers());
         if (known != null) {
             return Future.succeededFuture(known);
@@ -471,9 +460,17 @@ public final class InferenceStageVerticle extends VerticleBase {
         if (!profile.torrent().autoLoad()) {
             return Future.failedFuture(CommandException.notLoaded());
         }
-        var load = new Command.LoadShard(task.shardId(), null, task.layers(), task.infoHash());
-        return bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(load, wish.int8()))
-                .map(_ -> found(task));
+        var load = new Command.LoadShard(
+                task.shardId(),
+                null,
+                task.layers(),
+                task.infoHash(),
+                0,
+                null,
+                Urgency.NOW,
+                Overlays.NONE,
+                task.int8Cache());
+        return bus.ask(BusAddresses.LOAD_SHARD, load).map(_ -> found(task));
     }
 
     private @Nullable Opening comingFor(Command.ExecuteTask task) {

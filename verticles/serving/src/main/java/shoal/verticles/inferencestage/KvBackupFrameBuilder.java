@@ -14,7 +14,6 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.command.Command;
-import shoal.codec.pipeline.SnapshotPlan;
 import shoal.codec.pipeline.StageLedger;
 import shoal.codec.prefix.KvBackupQueue;
 import shoal.codec.prefix.KvMessage;
@@ -25,13 +24,9 @@ final class KvBackupFrameBuilder {
     /** As much as others wait for at most, if a page is not larger. */
     static final long FRAME_BYTES = 1 << 20;
 
-    /** What a spare keeps by default. An older one does not tell its room. */
-    private static final long USUAL_SHELF_BYTES = 256 << 20;
-
     private final Map<Long, SequenceMemory> sequences;
     private final StageLedger ledger;
     private final Stage stage;
-    private final long shelfBytes;
     private final KvBackupQueue queue = new KvBackupQueue();
     private final StateSnapshotChunker snapshots = new StateSnapshotChunker();
     private final List<MemorySegment> buffers = new ArrayList<>();
@@ -43,20 +38,18 @@ final class KvBackupFrameBuilder {
      */
     record Batch(List<Frame> frames, boolean isBusy) {}
 
-    /** @param shelfBytes this node's own room for backups */
-    KvBackupFrameBuilder(Stage stage, Map<Long, SequenceMemory> sequences, StageLedger ledger, long shelfBytes) {
+    KvBackupFrameBuilder(Stage stage, Map<Long, SequenceMemory> sequences, StageLedger ledger) {
         this.stage = stage;
         this.sequences = sequences;
         this.ledger = ledger;
-        this.shelfBytes = Math.max(shelfBytes, USUAL_SHELF_BYTES);
     }
 
     /** A stream to a spare has opened. */
-    void open(boolean isRecent) {
+    void open() {
         try (SequenceMemory empty = stage.openSequence()) {
             shape = empty.shape();
         }
-        queue.open(isRecent, Math.clamp(shelfBytes / Math.max(1, shape.bytesPerPosition()), 0, Integer.MAX_VALUE));
+        queue.open();
         snapshots.begin();
     }
 
@@ -131,11 +124,7 @@ final class KvBackupFrameBuilder {
                 || KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS) > Frame.KeyValues.MAX_BYTES) {
             return from;
         }
-        int end = from + (int) Math.max(1, FRAME_BYTES / shape.pageBytes()) * CacheShape.PAGE_POSITIONS;
-        // An older spare takes a snapshot only where a frame has ended.
-        return shape.needsSnapshots()
-                ? Math.min(end, (from / SnapshotPlan.CHECKPOINT + 1) * SnapshotPlan.CHECKPOINT)
-                : end;
+        return from + (int) Math.max(1, FRAME_BYTES / shape.pageBytes()) * CacheShape.PAGE_POSITIONS;
     }
 
     private ByteBuffer copyOut(CacheShape known, KvBackupQueue.Pages which, int buffer) {

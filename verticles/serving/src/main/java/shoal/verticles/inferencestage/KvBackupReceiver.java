@@ -86,8 +86,9 @@ final class KvBackupReceiver {
         boolean int8 = Arithmetic.parse(order).cache().equals(Arithmetic.INT8);
         boolean switches = stage != null
                 && !host.hasCache(stage, int8)
-                && order.equals(KvBackupSender.orderFor(
-                        stream.peer(), stage.arithmetic().withCache(int8 ? Arithmetic.INT8 : Arithmetic.F16)))
+                && order.equals(stage.arithmetic()
+                        .withCache(int8 ? Arithmetic.INT8 : Arithmetic.F16)
+                        .text())
                 && stream.peer().isTrusted()
                 && !isInUse.test(stage);
         if (stage == null || !switches && !isOf(stage, order)) {
@@ -116,7 +117,7 @@ final class KvBackupReceiver {
     }
 
     private boolean isOf(Stage stage, String order) {
-        return order.equals(KvBackupSender.orderFor(stream.peer(), stage.arithmetic()));
+        return order.equals(stage.arithmetic().text());
     }
 
     /** The stage sends nothing more. */

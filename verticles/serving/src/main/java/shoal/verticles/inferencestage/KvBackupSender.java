@@ -7,14 +7,11 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.prefix.KvMessage;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.codec.wire.StreamKind;
-import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
 /**
@@ -81,7 +78,7 @@ final class KvBackupSender {
                         opened.end();
                         return;
                     }
-                    told.add(() -> stage.copyAnew(opened.peer().has(ProtocolExtension.KV)));
+                    told.add(stage::copyAnew);
                     stream = new KvBackupStream(
                             vertx,
                             opened,
@@ -138,11 +135,6 @@ final class KvBackupSender {
         }
     }
 
-    /** How KV backups name their arithmetic between this node and a peer. An older one tells other caches by the size of their pages. */
-    static String orderFor(PeerConnection peer, Arithmetic arithmetic) {
-        return peer.has(ProtocolExtension.ARITHMETIC) ? arithmetic.text() : arithmetic.textOfOlderNodes();
-    }
-
     /** Sends what is new, if nothing is under way. */
     void look(Command.ExecuteTask task) {
         KvBackupStream open = stream;
@@ -156,7 +148,7 @@ final class KvBackupSender {
                     catchUp();
                     return stage.nextCopies(
                             task,
-                            orderFor(open.peer(), stage.stage().arithmetic()),
+                            stage.stage().arithmetic().text(),
                             stream != open
                                     ? 0
                                     : Math.clamp(

@@ -8,13 +8,12 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.prefix.KvMessage;
 import shoal.codec.swarm.PacedFrames;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 
-/** The stream from a stage to its spare. Across a network it forms no queue, if the spare knows slices. One event loop. */
+/** The stream from a stage to its spare. Across a network it forms no queue. One event loop. */
 final class KvBackupStream {
     private final FrameStream stream;
     private final @Nullable StateMachineDriver<PacedFrames.Input, PacedFrames.Effect> paced;
@@ -27,7 +26,7 @@ final class KvBackupStream {
             Consumer<Frame.Refused> refused,
             Runnable closed) {
         this.stream = stream;
-        paced = stream.peer().has(Feature.URGENCY) && stream.peer().crossesNetwork()
+        paced = stream.peer().crossesNetwork()
                 ? new StateMachineDriver<>(
                         vertx,
                         new PacedFrames(StateMachineDriver.nowNanos()),

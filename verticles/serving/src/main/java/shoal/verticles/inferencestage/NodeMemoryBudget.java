@@ -7,7 +7,7 @@ import java.util.Objects;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageMemory;
@@ -91,8 +91,8 @@ public final class NodeMemoryBudget {
     }
 
     /** With the context that this account reckons with. */
-    StageSettings settings(Kernels kernels, CacheFormat cache) {
-        return StageSettings.of(kernels, maxContext, cache);
+    StageSettings settings(Kernels kernels, CacheType cache) {
+        return new StageSettings(kernels, maxContext, cache);
     }
 
     long draftBytes() {
@@ -140,7 +140,7 @@ public final class NodeMemoryBudget {
     /** Keeps what the layers need for them while they are opened. */
     synchronized Reserved reserve(
             Gguf header,
-            CacheFormat cache,
+            CacheType cache,
             StageMessage.OpenStage wish,
             ExpertRegistry mixture,
             List<Open> open,

@@ -132,7 +132,7 @@ final class PipelineStage implements AutoCloseable {
             LongConsumer tokenNanos,
             boolean isSection) {
         this.isSection = isSection;
-        copies = new KvBackupFrameBuilder(stage, sequences, ledger, shelf.maxBytes());
+        copies = new KvBackupFrameBuilder(stage, sequences, ledger);
         this.shelf = shelf;
         this.stage = stage;
         this.rows =
@@ -544,9 +544,9 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** Tells the {@link #copies} of a new stream to a spare. */
-    void copyAnew(boolean isRecent) {
+    void copyAnew() {
         if (!closed) {
-            copies.open(isRecent);
+            copies.open();
         }
     }
 

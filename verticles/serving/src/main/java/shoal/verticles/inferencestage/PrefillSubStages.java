@@ -44,7 +44,7 @@ final class PrefillSubStages {
     /** All layers of a stage with another type of KV cache. It is opened once, and closes with that stage. */
     Stage twin(Stage whole, StageSettings settings) {
         for (Map.Entry<Stage, Stage> known : wholes.entrySet()) {
-            if (known.getValue() == whole && known.getKey().cacheFormat() == settings.cacheFormat()) {
+            if (known.getValue() == whole && known.getKey().cacheType() == settings.cacheType()) {
                 return known.getKey();
             }
         }

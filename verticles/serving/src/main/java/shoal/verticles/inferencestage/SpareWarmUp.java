@@ -151,7 +151,10 @@ final class SpareWarmUp {
                 ActivationType.F32,
                 stage.contextLength(),
                 false,
-                new Command.Term(wish.infoHash(), 1));
+                new Command.Term(wish.infoHash(), 1),
+                Command.Senders.NONE,
+                false,
+                false);
         if (position == 0 && stage.isLast()) {
             runs.open(
                     new Frame.OpenSequence(PIPELINE, Epoch.FIRST, 0, SESSION, 1, SamplingState.START, Sampling.GREEDY));

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
@@ -243,7 +243,7 @@ final class StageAuditTranscripts {
      * @param shard the file that the layers are of
      * @throws CommandException if the transcript does not cover these positions
      */
-    Claim claim(AuditMessage.AskClaim wish, Hash256 model, Hash256 shard, String order, CacheFormat cache) {
+    Claim claim(AuditMessage.AskClaim wish, Hash256 model, Hash256 shard, String order, CacheType cache) {
         Entry entry = entries.get(wish.session());
         Claim claim = entry == null
                 ? null

@@ -65,7 +65,6 @@ final class StageExpertPaging {
     private final SequencedMap<Long, Place> places = new LinkedHashMap<>();
     private final SequencedMap<Long, Map<ExpertId, Integer>> usage = new LinkedHashMap<>();
     private final List<Deferral> deferrals = new ArrayList<>();
-    private volatile boolean understood;
 
     StageExpertPaging(Stage stage, ExpertCache cache, long timeoutNanos) {
         this.cache = cache;
@@ -79,20 +78,10 @@ final class StageExpertPaging {
         return cache;
     }
 
-    /** Whether the coordinator knows {@link ErrorCode#WAITING} and {@link Frame.ExpertReport}. */
-    void setUnderstood(boolean known) {
-        understood = known;
-    }
-
-    boolean isUnderstood() {
-        return understood;
-    }
-
     /** Runs a micro-batch. Returns null if it has passed. */
     @Nullable Setback run(BatchHead head, Batch batch, Runnable computing) {
         try {
-            cache.watching(
-                    understood && canGoBack && head.tokenCount() < LONG_CHUNK ? watcher(head, batch) : null, computing);
+            cache.watching(canGoBack && head.tokenCount() < LONG_CHUNK ? watcher(head, batch) : null, computing);
         } catch (SetAside late) {
             batch.slices().forEach(this::undo);
             return late.setback;

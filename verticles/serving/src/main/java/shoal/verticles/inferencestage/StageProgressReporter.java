@@ -7,7 +7,6 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import shoal.codec.command.Command;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 
@@ -81,7 +80,7 @@ final class StageProgressReporter {
     private void tell() {
         var told = new HashSet<FrameStream>();
         for (Work work : unfinished) {
-            if (work.coordinator.peer().has(Feature.PROGRESS) && told.add(work.coordinator)) {
+            if (told.add(work.coordinator)) {
                 work.coordinator.send(new Frame.Computing(work.task.pipeline(), work.task.epoch()));
             }
         }

@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.EncoderDevice;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -38,7 +38,6 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
@@ -177,7 +176,7 @@ public final class StageRegistry implements AutoCloseable {
                         StageArithmetic.of(paging).text(),
                         machineMemoryBytes(),
                         () -> memory.freeMainBytes(open)));
-        if (cacheSetting.needsProcessor() && !CacheFormat.allowInt8(kernels)) {
+        if (cacheSetting.needsProcessor() && !CacheType.allowInt8(kernels)) {
             kernels.close();
             throw new ProfileException("compute.cache=" + compute.cache() + " needs the CPU, and " + kernelsName
                     + " is a device. Leave one of the two out.");
@@ -315,7 +314,7 @@ public final class StageRegistry implements AutoCloseable {
                         && known.stage().range().contains(layers))
                 .findFirst()
                 .map(known -> sections.open(
-                        known, layers, memory.settings(kernels, known.stage().cacheFormat()), memory.freeBytes(open)))
+                        known, layers, memory.settings(kernels, known.stage().cacheType()), memory.freeBytes(open)))
                 .orElse(null);
     }
 
@@ -366,26 +365,17 @@ public final class StageRegistry implements AutoCloseable {
         return header.text(ShardKeys.MODEL_ROOT) instanceof String root ? Hash256.parse(root) : piecesRoot;
     }
 
-    /** The model families that stages can be opened for, and the abilities that came after those were first listed. */
-    public List<String> architectures() {
-        var all = new ArrayList<>(Architectures.names());
-        all.addAll(Abilities.LISTED);
-        all.add(Abilities.CACHE_SETTING + cacheSetting.label());
-        all.add(Abilities.CONTEXT_SETTING + contextLength);
-        if (kernels.sharesMemoryWithSections()) {
-            all.add(Abilities.SHARED_PAGES);
-        }
-        if (offersInt8()) {
-            all.add(Abilities.INT8_CACHE);
-        }
-        return List.copyOf(all);
+    /** @param f16Prefixes as {@link Result.KvCacheOffer} has them */
+    public Result.KvCacheOffer cacheOffer(List<Hash256> f16Prefixes) {
+        return new Result.KvCacheOffer(
+                cacheSetting.label(), contextLength, offersInt8(), kernels.sharesMemoryWithSections(), f16Prefixes);
     }
 
     private boolean offersInt8() {
-        return cacheSetting.allowsInt8() && CacheFormat.allowInt8(kernels);
+        return cacheSetting.allowsInt8() && CacheType.allowInt8(kernels);
     }
 
-    private CacheFormat cacheFormat(ModelLayout layout, boolean int8) {
+    private CacheType cacheType(ModelLayout layout, boolean int8) {
         return cacheSetting.format(layout, int8 && offersInt8());
     }
 
@@ -393,7 +383,7 @@ public final class StageRegistry implements AutoCloseable {
     boolean hasCache(Stage stage, boolean int8) {
         return cacheSetting.named() != null
                 || stage.pooling() != null
-                || stage.cacheFormat() == cacheFormat(stage.layout(), int8);
+                || stage.cacheType() == cacheType(stage.layout(), int8);
     }
 
     /** The open stages of a file that {@link #reopen} would replace. It does not block. */
@@ -411,16 +401,16 @@ public final class StageRegistry implements AutoCloseable {
         if (!isOpen(stage)) {
             throw CommandException.notLoaded();
         }
-        CacheFormat format = int8 && CacheFormat.allowInt8(kernels)
+        CacheType format = int8 && CacheType.allowInt8(kernels)
                 ? CacheSetting.AUTO.format(stage.layout(), true)
                 : cacheSetting.format(stage.layout(), false);
-        return format == stage.cacheFormat() ? stage : sections.twin(stage, memory.settings(kernels, format));
+        return format == stage.cacheType() ? stage : sections.twin(stage, memory.settings(kernels, format));
     }
 
     /** Replaces a stage by one of the same weights, whose KV cache follows this wish. Nothing may run on it. On the computing thread. */
     synchronized void reopen(Stage stage, boolean int8) {
         if (open.stream().filter(known -> known.stage() == stage).findFirst().orElse(null) instanceof Open old) {
-            CacheFormat format = cacheFormat(stage.layout(), int8);
+            CacheType format = cacheType(stage.layout(), int8);
             Stage next = Architectures.open(stage.source(), stage.range(), memory.settings(kernels, format));
             var replacement = new Open(old.shard(), old.file(), next, old.kind(), old.tokenBytes(), old.held());
             open = open.stream()
@@ -464,7 +454,7 @@ public final class StageRegistry implements AutoCloseable {
         try {
             ExpertRegistry mixture = ExpertRegistry.of(file.header()).within(wish.layers());
             OverlaidModel overlaid = OverlaidModel.of(file, wish.overlayFiles());
-            CacheFormat format = cacheFormat(Architectures.layout(overlaid.header()), wish.int8Cache());
+            CacheType format = cacheType(Architectures.layout(overlaid.header()), wish.int8Cache());
             NodeMemoryBudget.Reserved reserved = reserve(overlaid.header(), format, wish, mixture);
             needed = reserved.bytes();
             Kernels computing = reserved.limits() == null ? kernels : experts.kernels();
@@ -599,7 +589,7 @@ public final class StageRegistry implements AutoCloseable {
 
     /** The lock keeps stages from coming and going while they are counted. */
     private synchronized NodeMemoryBudget.Reserved reserve(
-            Gguf header, CacheFormat format, StageMessage.OpenStage wish, ExpertRegistry mixture) {
+            Gguf header, CacheType format, StageMessage.OpenStage wish, ExpertRegistry mixture) {
         return memory.reserve(header, format, wish, mixture, open, experts);
     }
 

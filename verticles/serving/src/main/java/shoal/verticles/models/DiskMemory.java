@@ -42,7 +42,7 @@ final class DiskMemory {
         return heard.all().stream()
                 .collect(Collectors.toMap(
                         each -> NodeId.parse(each.machine),
-                        each -> DiskMessage.parse(Base64.getDecoder().decode(each.report))));
+                        each -> DiskMessage.parseStored(Base64.getDecoder().decode(each.report))));
     }
 
     synchronized void note(NodeId machine, DiskMessage told) {

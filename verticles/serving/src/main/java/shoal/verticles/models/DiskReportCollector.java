@@ -3,6 +3,7 @@ package shoal.verticles.models;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -32,14 +33,12 @@ import shoal.codec.models.Survey;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.Role;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.GossipTargets;
-import shoal.verticles.membership.LegacyRecordMessages;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
@@ -60,13 +59,11 @@ final class DiskReportCollector {
     private final LocalSwarmRecords book;
     private final Callable<DiskMessage> own;
     private final DiskMemory memory;
-    private final LegacyRecordMessages older;
     private final AtomicReference<ModelList> toldList;
 
     /** Each member's last report. The cluster state gets it too, and says whether it still counts. */
     private final Map<NodeId, DiskMessage> told;
 
-    private volatile @Nullable NodeId keeper;
     private volatile Listener listener = new Listener() {};
 
     interface Listener {
@@ -89,7 +86,6 @@ final class DiskReportCollector {
         this.book = book;
         this.own = own;
         toldList = new AtomicReference<>(book.models().list());
-        older = new LegacyRecordMessages(context, book);
         memory = new DiskMemory(book.models());
         told = new ConcurrentHashMap<>(memory.reports());
         told.forEach((machine, last) ->
@@ -103,8 +99,8 @@ final class DiskReportCollector {
                 StreamKind.MODELS,
                 stream -> stream.onFrame(frame -> context.executeBlocking(() -> take(stream.peer(), frame), false)
                         .compose(question -> attachmentFor(question.message())
-                                .compose(attachment -> context.executeBlocking(
-                                        () -> news(stream.peer(), question.differs(), attachment), false)))
+                                .compose(attachment ->
+                                        context.executeBlocking(() -> news(stream.peer(), attachment), false)))
                         .onSuccess(answer -> stream.send(answer).onSuccess(_ -> stream.end()))
                         .onFailure(
                                 failure -> stream.refuse(ErrorCode.MALFORMED, String.valueOf(failure.getMessage())))));
@@ -156,19 +152,8 @@ final class DiskReportCollector {
     }
 
     void spread() {
-        context.runOnContext(_ -> GossipTargets.audience(peers, book).onSuccess(all -> {
-            all.forEach(peer -> exchange(peer, null));
-            if (keeper instanceof NodeId id
-                    && !id.equals(book.machine())
-                    && all.stream().noneMatch(peer -> peer.id().equals(id))) {
-                peers.connect(id).onSuccess(peer -> exchange(peer, null));
-            }
-        }));
-    }
-
-    /** The machine that keeps the survey is not the first controller while that runs an earlier version. */
-    void spreadAlsoTo(NodeId machine) {
-        keeper = machine;
+        context.runOnContext(_ ->
+                GossipTargets.audience(peers, book).onSuccess(all -> all.forEach(peer -> exchange(peer, null))));
     }
 
     void remind(NodeId machine) {
@@ -218,9 +203,12 @@ final class DiskReportCollector {
     List<MemberDisk> known() {
         SwarmPicture swarm = bus.await(bus.clusterState(false));
         List<Member> members = book.roster().members();
+        // A member of another version reports nothing, but its disk is not lost, and its copies must not be replaced.
+        Function<NodeId, SwarmPicture.Presence> presenceOf =
+                id -> book.versions().runsOther(id) ? SwarmPicture.Presence.ON : swarm.presence(id);
         Function<SwarmPicture.Presence, Set<NodeId>> with = presence -> members.stream()
                 .map(Member::id)
-                .filter(id -> swarm.presence(id) == presence)
+                .filter(id -> presenceOf.apply(id) == presence)
                 .collect(Collectors.toSet());
         Map<NodeId, Long> offSince = memory.offSince(
                 with.apply(SwarmPicture.Presence.OFF),
@@ -230,7 +218,7 @@ final class DiskReportCollector {
                 .map(member -> {
                     NodeId id = member.id();
                     DiskMessage last = told.getOrDefault(id, DiskMessage.NONE);
-                    return swarm.presence(id) == SwarmPicture.Presence.OFF
+                    return presenceOf.apply(id) == SwarmPicture.Presence.OFF
                             ? last.of(member, MemberDisk.State.OFF, offSince.getOrDefault(id, 0L))
                             : last.of(member, hasTold(swarm, id) ? MemberDisk.State.ON : MemberDisk.State.UNHEARD, 0);
                 })
@@ -300,32 +288,28 @@ final class DiskReportCollector {
 
     /** Gives the peer's reply. */
     private Future<DiskMessage> exchange(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) {
-        if (!peer.has(Feature.MODELS)) {
-            if (peer.role() != Role.CLIENT) {
-                tell(peer.id(), DiskMessage.NONE);
-            }
+        if (!peer.info().isMachine(Right.FILES)) {
             return Future.succeededFuture(DiskMessage.NONE);
         }
-        return exchangeOnce(peer, false, attachment)
+        return exchangeOnce(peer, attachment)
                 .compose(answer -> answer.differs
                         ? bus.ask(BusAddresses.EXCHANGE_RECORDS, peer.id())
-                                .transform(_ -> exchangeOnce(peer, true, attachment))
+                                .transform(_ -> exchangeOnce(peer, attachment))
                         : Future.succeededFuture(answer))
                 .map(Taken::message)
                 .onFailure(failure -> LOG.debug("no models from {}: {}", peer, failure.getMessage()));
     }
 
-    private Future<Taken> exchangeOnce(
-            PeerConnection peer, boolean isSecond, DiskMessage.@Nullable Attachment attachment) {
-        return context.executeBlocking(() -> news(peer, isSecond, attachment), false)
+    private Future<Taken> exchangeOnce(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) {
+        return context.executeBlocking(() -> news(peer, attachment), false)
                 .compose(question -> peer.ask(StreamKind.MODELS, question, ASK_TIMEOUT))
                 .compose(answer -> context.executeBlocking(() -> take(peer, answer), false));
     }
 
     /** The report is made first, so that a pull that it lacks is in the list. */
-    private Frame.Models news(PeerConnection peer, boolean differs, DiskMessage.@Nullable Attachment attachment)
-            throws Exception {
-        return older.models(peer, lookAtOwn().with(attachment), differs);
+    private Frame.Models news(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) throws Exception {
+        byte[] disk = lookAtOwn().with(attachment).toBytes();
+        return new Frame.Models(book.models().digestFor(peer), ByteBuffer.wrap(disk));
     }
 
     /** @param message {@link DiskMessage#NONE} unless it is from a member. @param differs whether the peer's list still differs */
@@ -335,7 +319,7 @@ final class DiskReportCollector {
         if (!(frame instanceof Frame.Models news)) {
             throw new MalformedException("frame " + frame.type() + " tells no models");
         }
-        boolean differs = older.hear(peer, news);
+        boolean differs = !news.digest().equals(book.models().digestFor(peer));
         if (book.roster().member(peer.id()).isEmpty()) {
             return new Taken(DiskMessage.NONE, differs);
         }

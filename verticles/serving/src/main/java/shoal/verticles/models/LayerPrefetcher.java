@@ -29,7 +29,6 @@ import shoal.codec.models.ModelList;
 import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.Urgency;
@@ -142,9 +141,7 @@ final class LayerPrefetcher {
 
     private Future<Delivery> ask(NodeId machine, Delivery question, Duration timeout) {
         return peers.connect(machine)
-                .compose(peer -> machine.equals(peers.nodeId()) || peer.has(Feature.URGENCY)
-                        ? peer.ask(StreamKind.MODELS, question.toFrame(), timeout)
-                        : Future.failedFuture("it runs an earlier Shoal."))
+                .compose(peer -> peer.ask(StreamKind.MODELS, question.toFrame(), timeout))
                 .timeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .map(Delivery::of)
                 .onFailure(failure -> LOG.debug("{} was not answered: {}", question, failure.getMessage()));

@@ -103,7 +103,7 @@ final class LocalModelFiles {
         this.bus = bus;
         this.book = book;
         this.variables = variables;
-        claimsFile = new SwarmSwitchMigration(
+        claimsFile = new SwarmSwitch(
                         Objects.requireNonNull(book.folder().toAbsolutePath().getParent()))
                 .claimsFile();
         claims = new PersistentJsonList<>(claimsFile, Claim[].class);

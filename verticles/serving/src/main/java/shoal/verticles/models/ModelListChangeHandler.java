@@ -277,9 +277,7 @@ record ModelListChangeHandler(
                 .find(model.name())
                 .filter(entry -> entry.files() != null)
                 .orElseThrow(() -> new CommandException(
-                        ErrorCode.NOT_READY,
-                        "the owner's machine has not hashed " + name
-                                + " yet, or runs an earlier Shoal. Try again later, or upgrade it."));
+                        ErrorCode.NOT_READY, "the owner's machine has not hashed " + name + " yet. Try again later."));
         if (found.withheld()) {
             throw new CommandException(
                     ErrorCode.NOT_ALLOWED,

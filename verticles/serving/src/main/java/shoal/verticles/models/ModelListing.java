@@ -26,7 +26,7 @@ final class ModelListing {
         for (SwarmModel model : book.all()) {
             ModelEntry entry = list.find(model.name()).orElse(null);
             ModelFiles files = entry == null ? null : entry.files();
-            // The files are unknown while the owner's machine hashes them, or if it runs an earlier version.
+            // The files are unknown while the owner's machine hashes them.
             Survey.Standing standing = files == null
                     ? new Survey.Standing(Survey.State.READY, "", 0, 0, List.of())
                     : survey.standing(files);

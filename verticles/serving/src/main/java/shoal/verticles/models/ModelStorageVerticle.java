@@ -187,15 +187,15 @@ public final class ModelStorageVerticle extends VerticleBase {
     }
 
     private boolean addToList() throws IOException {
-        return listBrought() & new LegacyModelList(host, peers).listModels();
+        return listBrought();
     }
 
     /** Returns false while no other member has told which names are taken. */
     private boolean listBrought() throws IOException {
-        var change = new SwarmSwitchMigration(book.store());
+        var change = new SwarmSwitch(book.store());
         if (book.isOwner()
                 || !book.right().includes(ModelList.TO_CHANGE)
-                || SwarmSwitchMigration.toBring(book).isEmpty()) {
+                || SwarmSwitch.toBring(book).isEmpty()) {
             return true;
         }
         if (disks.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {

@@ -90,15 +90,12 @@ final class SharedDiskSurvey {
         return host.plan(told == null ? own(isWatched) : told);
     }
 
-    /** A controller of Shoal 0.6 keeps no survey. */
     private NodeId keeper(List<MemberDisk> all) {
-        NodeId keeper = controllers(all)
-                .filter(disk -> disks.isLarge() && !disk.isOlder())
+        return controllers(all)
+                .filter(_ -> disks.isLarge())
                 .map(MemberDisk::id)
                 .findFirst()
                 .orElse(host.book().machine());
-        disks.spreadAlsoTo(keeper);
-        return keeper;
     }
 
     private Stream<MemberDisk> controllers(List<MemberDisk> all) {
@@ -175,9 +172,6 @@ final class SharedDiskSurvey {
             ModelList list = host.list();
             if (!isWatched || !list.equals(watched) || System.nanoTime() - watchedNanos >= FRESH_NANOS) {
                 DiskMessage reply = disks.ask(keeper, new AskSurvey(receivedVersion, isWatched));
-                if (reply != null && reply.intent() == null) {
-                    return null;
-                }
                 if (reply != null && reply.attachment() instanceof SharedSurvey news) {
                     received.putAll(news.changed());
                     receivedVersion = news.version();

@@ -7,7 +7,7 @@ import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.membership.CacheOwners;
 
 /**
- * What a KV cache file's name says beyond its header, which earlier versions must still read (docs/internals/FORMATS.md).
+ * What a KV cache file's name says beyond its header (docs/internals/FORMATS.md).
  *
  * @param first the position of its first page; 0 also if that is unknown
  */

@@ -102,17 +102,17 @@ public final class KvCacheRetention {
     /** Follows the records and the clock while it is deployed. */
     public Deployable verticle(PeerNetwork peers, CommandBus bus) {
         return new VerticleBase() {
-            private final LegacyCacheClearing older = new LegacyCacheClearing(peers, book);
+            private final RoleCacheClearing roles = new RoleCacheClearing(peers, book);
             private List<Runnable> subscriptions = List.of();
 
             @Override
             public Future<?> start() {
-                Runnable review = () -> review(bus, older);
+                Runnable review = () -> review(bus, roles);
                 if (book != null) {
                     subscriptions = Stream.of(book.models(), book.people(), book.clearings())
                             .map(each -> each.onChange(review))
                             .toList();
-                    peers.onPeer(older::purge);
+                    peers.onPeer(roles::purge);
                     bus.answerLocally(
                             BusAddresses.SWEEP_CACHES, _ -> vertx.executeBlocking(KvCacheRetention.this::sweep));
                 }
@@ -133,7 +133,7 @@ public final class KvCacheRetention {
         };
     }
 
-    private synchronized void review(CommandBus bus, LegacyCacheClearing older) {
+    private synchronized void review(CommandBus bus, RoleCacheClearing roles) {
         CacheOwners before = owners;
         CacheOwners now = rules.owners();
         owners = now;
@@ -144,7 +144,7 @@ public final class KvCacheRetention {
             bus.tell(BusAddresses.CACHES_CLEARED, scope -> now.clearsSince(before, CacheOwners.ofScope(scope)));
         }
         sweep();
-        older.purge(
+        roles.purge(
                 had.stream().filter(model -> clears || !rules.hasModel(model)).toList());
     }
 }

@@ -66,9 +66,7 @@ final class KvPageTransferHandler {
 
     private KvPageBuffer buffer(StageSessions sessions, PageMessage.Span span, Arena arena) {
         Stage stage = sessions.shared().stage();
-        CacheShape shape = stage.layout()
-                .in(stage.cacheFormat())
-                .cache(stage.range(), stage.cacheFormat().type());
+        CacheShape shape = stage.layout().cache(stage.range(), stage.cacheType());
         Bounds.requireRange("bytes of pages", (span.to() - span.from()) * shape.bytesPerPosition(), 0, MOST_BYTES);
         return new KvPageBuffer(shape, stage.range(), span, arena);
     }

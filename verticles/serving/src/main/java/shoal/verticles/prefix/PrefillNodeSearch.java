@@ -9,7 +9,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.prefix.PrefillMessage;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.SignedRecord;
@@ -65,7 +64,7 @@ public final class PrefillNodeSearch {
     }
 
     private Future<?> ask(PeerConnection node, Hash256 model) {
-        if (!node.has(Feature.PREFIXES) || !node.right().includes(Right.COMPUTE)) {
+        if (!node.right().includes(Right.COMPUTE)) {
             return Future.succeededFuture();
         }
         return node.ask(

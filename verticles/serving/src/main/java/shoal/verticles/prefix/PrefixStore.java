@@ -20,8 +20,7 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.prefix.DamagedPrefixException;
@@ -120,7 +119,7 @@ public final class PrefixStore {
         return entries().stream()
                 .filter(entry -> entry.isMade() || entry.label().isUnowned())
                 .map(Entry::header)
-                .filter(header -> header.kind().cache().equals(CacheFormat.F16.label()))
+                .filter(header -> header.kind().cache().equals(CacheType.F16.label()))
                 .toList();
     }
 
@@ -129,12 +128,8 @@ public final class PrefixStore {
         return inF16().stream().map(header -> header.kind().model()).distinct().toList();
     }
 
-    /**
-     * Take it when the work on a cache begins, so that a clearing in between declines the file. It does not block.
-     *
-     * @param scope null from an older coordinator
-     */
-    public KvCacheOwner owner(@Nullable String scope) {
+    /** Take it when the work on a cache begins, so that a clearing in between declines the file. It does not block. */
+    public KvCacheOwner owner(String scope) {
         return kept.owner(scope);
     }
 

@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.SequenceMemory;
@@ -65,8 +64,7 @@ public final class PrefixVerticle extends VerticleBase {
 
     private int writes;
 
-    /** @param isRecent whether it takes {@link KvMessage}s */
-    private record Asker(NodeId coordinator, KvCacheOwner owner, boolean isRecent, KvProgressReporter progress) {}
+    private record Asker(NodeId coordinator, KvCacheOwner owner, KvProgressReporter progress) {}
 
     @SuppressWarnings("NullAway.Init") // The workers are made when the verticle starts.
     public PrefixVerticle(PeerNetwork peers, CommandBus bus, Profile profile, ModelFileStore store, PrefixStore shelf) {
@@ -112,15 +110,14 @@ public final class PrefixVerticle extends VerticleBase {
             } else if (PageMessage.isIn(frame) && PageMessage.of(frame) instanceof PageMessage.Take wish) {
                 transfers.give(wish.ticket(), 0, stream).onComplete(_ -> stream.end());
             } else {
-                serveCoordinator(stream, frame, null);
+                serveCoordinator(stream, frame, "");
             }
         } catch (MalformedException wrong) {
             refuse(stream, wrong);
         }
     }
 
-    /** @param scope null from an older coordinator */
-    private void serveCoordinator(FrameStream stream, Frame frame, @Nullable String scope) {
+    private void serveCoordinator(FrameStream stream, Frame frame, String scope) {
         if (!stream.peer().isCoordinatorOf(profile.cluster().name())) {
             stream.refuse(ErrorCode.NOT_ALLOWED, "only this cluster's coordinators may ask for kept prefixes");
             return;
@@ -130,11 +127,9 @@ public final class PrefixVerticle extends VerticleBase {
             return;
         }
         jobs++;
-        var asker = new Asker(stream.peer().id(), shelf.owner(scope), scope != null, new KvProgressReporter());
+        var asker = new Asker(stream.peer().id(), shelf.owner(scope), new KvProgressReporter());
         Future<Frame> answered = Future.succeededFuture().compose(_ -> answer(frame, asker));
-        if (asker.isRecent()) {
-            asker.progress().tell(stream, answered);
-        }
+        asker.progress().tell(stream, answered);
         answered.onComplete(_ -> jobs--)
                 .onSuccess(answer -> stream.send(answer).onComplete(_ -> stream.end()))
                 .onFailure(failure -> refuse(stream, failure));
@@ -231,10 +226,7 @@ public final class PrefixVerticle extends VerticleBase {
             case PrefixMessage.Return back -> exchange.end(back.piecesRoot()).map(new PrefixMessage.Done());
             case PrefixMessage.Restore restore ->
                 sessions(restore.place(), asker.coordinator())
-                        .compose(stage -> restore(restore, stage, asker)
-                                .compose(_ -> asker.isRecent()
-                                        ? backupAfter(restore, stage)
-                                        : Future.succeededFuture(new PrefixMessage.Done())));
+                        .compose(stage -> restore(restore, stage, asker).compose(_ -> backupAfter(restore, stage)));
             case PrefixMessage.Keep keep ->
                 sessions(keep.place(), asker.coordinator())
                         .compose(stage -> keep(keep, stage, owner))

@@ -13,8 +13,8 @@ import java.util.function.DoubleFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.PromptSource;
-import shoal.bridge.kernel.CacheFormat;
 import shoal.bridge.kernel.CacheShape;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.PrefillReader;
@@ -43,7 +43,7 @@ public final class RemotePrefillClient implements PromptSource {
     private final Supplier<Future<PeerConnection>> peer;
     private final Stage stage;
     private final Supplier<StateKind> kind;
-    private final CacheFormat sent;
+    private final CacheType sent;
     private final Consumer<Outcome> told;
     private long localNanosPerToken;
 
@@ -60,13 +60,13 @@ public final class RemotePrefillClient implements PromptSource {
     /**
      * @param peer connects to the prefill node, or to any process of its swarm
      * @param stage has all layers
-     * @param sent the type in which keys and values travel
+     * @param sent the sent in which keys and values travel
      */
     public RemotePrefillClient(
             Supplier<Future<PeerConnection>> peer,
             Stage stage,
             Supplier<StateKind> kind,
-            CacheFormat sent,
+            CacheType sent,
             Consumer<Outcome> told) {
         this.peer = peer;
         this.stage = stage;
@@ -129,16 +129,10 @@ public final class RemotePrefillClient implements PromptSource {
             Arithmetic ours = kind.get().arithmetic();
             Arithmetic there = offer.kind().arithmetic();
             if (!there.differsOnlyInRounding(ours)) {
-                throw new IOException(
-                        there.corrected() != ours.corrected()
-                                ? "its version of Shoal computes this model otherwise than the publisher. Upgrade it"
-                                : there.rope() == Arithmetic.Rope.UNNAMED
-                                        ? "its version of Shoal does not tell which RoPE it gives this model. Upgrade it"
-                                        : "its context gives this model another RoPE. Set the same context on both");
+                throw new IOException("its context gives this model another RoPE. Set the same context on both");
             }
-            CacheFormat type = sent == CacheFormat.INT8 && !line.knowsInt8() ? CacheFormat.F16 : sent;
             PrefillChoice choice = choose(
-                    line, offer, tokens.length, here, PrefillReceiver.bytes(own.shape(), type, tokens.length), until);
+                    line, offer, tokens.length, here, PrefillReceiver.bytes(own.shape(), sent, tokens.length), until);
             String prefiller = "node " + offer.reader().toShortHex();
             if (!choice.isRemoteCheaper()) {
                 told.accept(new Outcome(
@@ -154,15 +148,15 @@ public final class RemotePrefillClient implements PromptSource {
                 return;
             }
             // A CPU that is asked for int8 computes in int8, whatever it offers.
-            exact = type == CacheFormat.of(own.shape())
-                    && ours.equals(type == CacheFormat.INT8 ? there.withCache(Arithmetic.INT8) : there);
+            exact = sent == own.shape().type()
+                    && ours.equals(sent == CacheType.INT8 ? there.withCache(Arithmetic.INT8) : there);
             long begun = System.nanoTime();
             line.send(new PrefillMessage.Read(
-                    type.label(), Arrays.stream(tokens).boxed().toList()));
+                    sent.label(), Arrays.stream(tokens).boxed().toList()));
             PrefillReceiver.receive(
                     theirs,
                     tokens.length,
-                    type,
+                    sent,
                     end -> line.next(PrefillMessage.Block.class, begun + choice.deadlineNanos(end)));
             long nanos = System.nanoTime() - begun;
             told.accept(new Outcome(
@@ -176,7 +170,7 @@ public final class RemotePrefillClient implements PromptSource {
                             prefiller,
                             nanos / 1e9,
                             choice.localNanos() / 1e9,
-                            exact ? "" : " Its kernels or a cache type differ, so the answer may differ too.")));
+                            exact ? "" : " Its kernels or a cache sent differ, so the answer may differ too.")));
         } catch (IOException | MalformedException | IllegalArgumentException failure) {
             int taken = usable(theirs) > Math.max(held, own.length()) ? usable(theirs) : 0;
             told.accept(new Outcome(

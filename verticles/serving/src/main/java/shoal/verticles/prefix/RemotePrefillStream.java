@@ -11,9 +11,7 @@ import java.util.function.Consumer;
 import shoal.codec.base.Bounds;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
@@ -29,9 +27,7 @@ final class RemotePrefillStream implements AutoCloseable {
 
     RemotePrefillStream(Future<PeerConnection> peer, BooleanSupplier goesOn) {
         this.goesOn = goesOn;
-        stream = peer.compose(connected -> connected.has(Feature.PREFIXES)
-                        ? connected.open(StreamKind.PREFILL)
-                        : Future.failedFuture("its Shoal is too old to read prompts for others"))
+        stream = peer.compose(connected -> connected.open(StreamKind.PREFILL))
                 .onFailure(failure -> broken(String.valueOf(failure.getMessage())));
         onStream(open -> open.onEnd(() -> broken("it has ended the transfer"))
                 .onClose(() -> broken("it is gone"))
@@ -49,11 +45,6 @@ final class RemotePrefillStream implements AutoCloseable {
 
     private void onStream(Consumer<FrameStream> action) {
         stream.onSuccess(open -> open.context().runOnContext(_ -> action.accept(open)));
-    }
-
-    /** Whether the other end has answered, and is of 0.6 or later. */
-    boolean knowsInt8() {
-        return stream.succeeded() && stream.result().peer().has(ProtocolExtension.KV);
     }
 
     void send(PrefillMessage message) {

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.PrefillReader;
 import shoal.bridge.prefix.WholeModel;
@@ -201,7 +201,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
             bus.ask(
                             BusAddresses.WHOLE_MODEL,
                             new StageMessage.AskWholeModel(
-                                    model, request.cache().equals(CacheFormat.INT8.label())))
+                                    model, request.cache().equals(CacheType.INT8.label())))
                     .compose(whole -> worker.executeBlocking(() -> compute(request, whole), false))
                     .onComplete(_ -> {
                         prefilling = false;
@@ -224,7 +224,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
             int vocabulary = model.stages().getFirst().stage().config().vocabulary();
             Arrays.stream(tokens).forEach(token -> Bounds.requireRange("a token id", token, 0, vocabulary - 1));
             try (var prefiller = new PrefillReader(model.stages())) {
-                prefiller.read(tokens, CacheFormat.of(request.cache()), this::send);
+                prefiller.read(tokens, CacheType.of(request.cache()), this::send);
             }
             return tokens.length;
         }

@@ -20,7 +20,6 @@ import shoal.bridge.vision.Pixels;
 import shoal.bridge.vision.Projector;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.AuxiliaryFileFetch;
 import shoal.verticles.bus.CommandBus;
@@ -92,7 +91,7 @@ public final class ProjectorVerticle extends VerticleBase {
         waiting++;
         var running = new AtomicReference<@Nullable Projector>();
         long timer = vertx.setPeriodic(PROGRESS_MILLIS, _ -> {
-            if (running.get() instanceof Projector projector && stream.peer().has(ProtocolExtension.PICTURE_PROGRESS)) {
+            if (running.get() instanceof Projector projector) {
                 stream.send(new Frame.Refused(ErrorCode.WAITING, String.valueOf((int) (100 * projector.progress()))));
             }
         });

@@ -80,8 +80,6 @@ public final class ShardLoaderVerticle extends VerticleBase {
     private final Map<Command.LoadShard, TransferMessage.FetchFile> fetching = new HashMap<>();
     /** Where the overlays of each running load lie. */
     private final Map<Command.LoadShard, List<Path>> overlayFiles = new HashMap<>();
-    /** The running loads that ask for an int8 KV cache. */
-    private final Set<Command.LoadShard> withInt8Cache = new HashSet<>();
     /** Loads that UNLOAD_SHARD has overtaken, until they have ended. */
     private final Set<Command.LoadShard> withdrawn = new HashSet<>();
     /** Completes when those hold no memory any more. */
@@ -124,8 +122,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
     }
 
     /** Two requests for one shard share the work. */
-    private Future<Result.ShardReady> load(StageMessage.WithCache<Command.LoadShard> wish) {
-        Command.LoadShard command = wish.command();
+    private Future<Result.ShardReady> load(Command.LoadShard command) {
         Future<Result.ShardReady> running = loading.get(command);
         if (running != null) {
             return running;
@@ -138,9 +135,6 @@ public final class ShardLoaderVerticle extends VerticleBase {
         if (total != null && command.shardId() >= total) {
             return Future.failedFuture(
                     new CommandException("Shard " + command.shardId() + " is not one of 0.." + (total - 1) + "."));
-        }
-        if (wish.int8()) {
-            withInt8Cache.add(command);
         }
         Future<Result.ShardReady> started = Future.join(dropping, withdrawing)
                 .transform(_ -> bus.ask(BusAddresses.LOADED, new StageMessage.AskLoaded()))
@@ -156,7 +150,6 @@ public final class ShardLoaderVerticle extends VerticleBase {
         return started.onComplete(_ -> {
             loading.remove(command, started);
             overlayFiles.keySet().retainAll(loading.keySet());
-            withInt8Cache.retainAll(loading.keySet());
         });
     }
 
@@ -387,7 +380,6 @@ public final class ShardLoaderVerticle extends VerticleBase {
                 continue;
             }
             List<Path> overlays = overlayFiles.getOrDefault(shard.command, List.of());
-            boolean int8 = withInt8Cache.contains(shard.command);
             Thread.ofVirtual().name("load-" + shard.name).start(() -> {
                 try {
                     shard.awaitWith(store.arrival(
@@ -412,10 +404,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             Overlays.NONE,
                             List.of(),
                             false);
-                    bus.ask(
-                                    BusAddresses.OPEN_STAGE,
-                                    wish.with(shard.command.overlays(), overlays)
-                                            .withInt8Cache(int8))
+                    bus.ask(BusAddresses.OPEN_STAGE, wish.as(shard.command, overlays))
                             .onComplete(shard.opened);
                 } catch (IOException | RuntimeException failure) {
                     shard.opened.tryFail(failure);
@@ -532,9 +521,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                             Overlays.NONE,
                             List.of(),
                             false);
-                    return bus.ask(
-                            BusAddresses.OPEN_STAGE,
-                            wish.with(command.overlays(), overlays).withInt8Cache(withInt8Cache.contains(command)));
+                    return bus.ask(BusAddresses.OPEN_STAGE, wish.as(command, overlays));
                 })
                 .compose(opened -> readyOf(command, file, opened));
     }

@@ -22,7 +22,6 @@ import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -186,7 +185,7 @@ public final class ClusterStateVerticle extends VerticleBase {
     }
 
     private void exchange(PeerConnection peer, Report own) {
-        if (peer.has(Feature.RESIDENCY)) {
+        if (peer.info().isMachine(Right.ASK)) {
             peer.ask(StreamKind.MEMBERS, own.toFrame(), ASK_TIMEOUT).map(reply -> heard(peer, reply));
         } else {
             ping(peer);

@@ -20,10 +20,9 @@ import shoal.codec.base.NodeId;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ResidencyInput;
-import shoal.codec.residency.Routing;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
-import shoal.codec.wire.Feature;
+import shoal.codec.wire.Right;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.CoordinatorDiscovery;
 import shoal.verticles.client.CoordinatorHttpClient;
@@ -33,7 +32,7 @@ import shoal.verticles.peer.PeerNetwork;
 import tools.jackson.databind.JsonNode;
 
 /**
- * Polls the coordinators whose cards come in no report: roles, and machines before 0.4. It finds them in the DHT and among the
+ * Polls the coordinators whose cards come in no report, which are roles. It finds them in the DHT and among the
  * connections, asks each for its {@code /v1/models}, and makes their cards up. One event loop.
  */
 final class CoordinatorPoller {
@@ -58,9 +57,6 @@ final class CoordinatorPoller {
 
     /** Those of them that have a question open. Polls that wait for nobody follow each other fast. */
     private final Set<NodeId> probed = new HashSet<>();
-
-    /** By the models whose leaders have just fallen silent. An older standby does not say that it takes over. */
-    private final Map<String, Long> takeOverUntilNanos = new HashMap<>();
 
     private List<NodeId> listed = List.of();
     private Future<?> lookup = Future.succeededFuture();
@@ -90,7 +86,7 @@ final class CoordinatorPoller {
     void stirred(PeerConnection peer) {
         if (told.containsKey(peer.id())
                 || isCoordinator(peer)
-                        && !peer.has(Feature.CARDS)
+                        && !peer.info().isMachine(Right.FILES)
                         && clusterState.get().inventory().hasRoster()) {
             poll();
         }
@@ -158,7 +154,7 @@ final class CoordinatorPoller {
             var all = new LinkedHashSet<>(told.keySet());
             listed.stream().filter(id -> swarm.inventory().member(id).isEmpty()).forEach(all::add);
             for (PeerConnection peer : connected) {
-                if (hasRoster && peer.has(Feature.CARDS)) {
+                if (hasRoster && peer.info().isMachine(Right.FILES)) {
                     all.remove(peer.id());
                     tell(peer.id(), List.of());
                 } else if (peer.isReachable() && isCoordinator(peer)) {
@@ -180,10 +176,6 @@ final class CoordinatorPoller {
                 .onFailure(failure -> {
                     LOG.debug("coordinator {} does not answer: {}", coordinator.toShortHex(), failure.getMessage());
                     unanswered.add(coordinator);
-                    told.getOrDefault(coordinator, List.of()).stream()
-                            .filter(card -> card.duty().takesRequests())
-                            .forEach(card -> takeOverUntilNanos.put(
-                                    card.file(), System.nanoTime() + Routing.TAKE_OVER.toNanos()));
                     tell(coordinator, List.of());
                 });
     }
@@ -202,7 +194,7 @@ final class CoordinatorPoller {
                 .valueStream()
                 .filter(model -> !model.path("id").asString("").isEmpty())
                 .limit(MAX_MODELS_EACH)
-                .map(model -> card(coordinator, model, model.has("leads") ? model : self, self.isObject()))
+                .map(model -> card(coordinator, model, model.has("leads") ? model : self))
                 .toList();
         return !cards.isEmpty()
                 ? cards
@@ -212,23 +204,21 @@ final class CoordinatorPoller {
                         null,
                         Duty.NOT_READY,
                         false,
-                        self.path("reason").asString(""),
-                        self.isObject()));
+                        self.path("reason").asString("")));
     }
 
-    private CoordinatorCard card(NodeId coordinator, JsonNode model, JsonNode standing, boolean takesJobs) {
+    private CoordinatorCard card(NodeId coordinator, JsonNode model, JsonNode standing) {
         String file = model.path("id").asString("");
         boolean ready = model.path("ready").asBoolean(false);
         boolean accepting = ready || model.path("accepting").asBoolean(false);
         boolean leads = standing.path("leads").asBoolean(accepting);
-        takeOverUntilNanos.values().removeIf(until -> System.nanoTime() - until > 0);
         Duty duty;
         if (accepting) {
             duty = ready ? Duty.SERVING : Duty.RECOVERING;
-        } else if (standing.path("taking_over").asBoolean(takeOverUntilNanos.containsKey(file))) {
+        } else if (standing.path("taking_over").asBoolean(false)) {
             duty = Duty.TAKING_OVER;
         } else {
-            duty = takesJobs && !leads ? Duty.STANDING_BY : Duty.NOT_READY;
+            duty = !leads ? Duty.STANDING_BY : Duty.NOT_READY;
         }
         return new CoordinatorCard(
                 coordinator,
@@ -236,8 +226,7 @@ final class CoordinatorPoller {
                 facts(model),
                 duty,
                 leads,
-                standing.path("reason").asString(""),
-                takesJobs);
+                standing.path("reason").asString(""));
     }
 
     /** The first version tells none of them. */

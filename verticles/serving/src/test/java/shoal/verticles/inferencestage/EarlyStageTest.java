@@ -40,6 +40,7 @@ import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -155,7 +156,10 @@ class EarlyStageTest {
                 ActivationType.F16,
                 64,
                 false,
-                new Command.Term(Hash256.ZERO, 1));
+                new Command.Term(Hash256.ZERO, 1),
+                Command.Senders.NONE,
+                false,
+                false);
     }
 
     private static Frame.TokenBatch batch(Epoch epoch, int number, Slice slice, List<Integer> tokens) {
@@ -390,7 +394,7 @@ class EarlyStageTest {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL)));
+                        new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", Protocol.CURRENT)));
         endpoints.add(opened);
         return opened;
     }
@@ -407,9 +411,8 @@ class EarlyStageTest {
         var host = new StageRegistry(profile.compute(), null);
         await(vertx.deployVerticle(new InferenceStageVerticle(node, bus, profile, host)));
         Future<StageMessage.StageOpened> opening = bus.ask(BusAddresses.OPEN_STAGE, file.wish());
-        Result.TaskAccepted accepted = await(bus.ask(
-                BusAddresses.EXECUTE_TASK,
-                new StageMessage.WithCache<>(task(Epoch.FIRST, coordinator.contact()), false)));
+        Result.TaskAccepted accepted =
+                await(bus.ask(BusAddresses.EXECUTE_TASK, task(Epoch.FIRST, coordinator.contact())));
         assertTrue(accepted.fresh());
         assertFalse(opening.isComplete(), "it has taken work before all layers were there");
 

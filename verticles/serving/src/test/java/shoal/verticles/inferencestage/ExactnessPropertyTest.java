@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -37,7 +37,6 @@ class ExactnessPropertyTest {
     private static final int LAYERS = MixedSwarm.LAYERS;
     private static final int LONG_CONTEXT = 512;
     private static final int MACHINES = 3;
-    private static final long[] TWO_STAGES_ON_AN_OLDER_GPU = {285_284_172, 285_284_913};
 
     private static ModelFile file;
     private static TensorSource model;
@@ -61,18 +60,16 @@ class ExactnessPropertyTest {
 
     /** A failure names its seed, and {@code -Dshoal.seed} begins there. */
     static LongStream seeds() {
-        LongStream drawn = LongStream.iterate(Long.getLong("shoal.seed", 1), seed -> seed + 1)
+        return LongStream.iterate(Long.getLong("shoal.seed", 1), seed -> seed + 1)
                 .limit(Boolean.getBoolean("shoal.deep") ? 1000 : 150);
-        return LongStream.concat(drawn, LongStream.of(TWO_STAGES_ON_AN_OLDER_GPU));
     }
 
     @ParameterizedTest
     @MethodSource("seeds")
     void exactImpliesTheTokensOfOneProcess(long seed) {
         var random = new SplittableRandom(seed);
-        Machine usual = vary(vary(new Machine(CacheFormat.F16, true, LONG_CONTEXT, 0, false), random), random);
+        Machine usual = vary(vary(new Machine(CacheType.F16, LONG_CONTEXT, 0), random), random);
         List<Machine> machines = Stream.generate(() -> random.nextBoolean() ? usual : vary(usual, random))
-                .map(machine -> machine.withOlder(random.nextInt(3) == 0))
                 .limit(MACHINES)
                 .toList();
         ActivationType activations = random.nextInt(6) == 0 ? ActivationType.Q8_0_OUTLIERS : ActivationType.F32;
@@ -90,12 +87,9 @@ class ExactnessPropertyTest {
                         alone.distinct().anyMatch(each -> alone(each, sampling).equals(swarm.tokens)),
                         () -> "an exact answer has other tokens than one process; " + story);
             } else {
-                boolean areAlike = machines.stream()
-                                .allMatch(machine -> machine.withOlder(false).equals(usual))
+                boolean areAlike = machines.stream().allMatch(usual::equals)
                         && activations == ActivationType.F32
-                        && usual.deviceLayers() % LAYERS == 0
-                        && (usual.context() == LONG_CONTEXT && usual.deviceLayers() == 0
-                                || machines.stream().noneMatch(Machine::isOlder));
+                        && usual.deviceLayers() % LAYERS == 0;
                 assertTrue(!areAlike, () -> "machines that compute alike give an inexact answer; " + story);
             }
         }
@@ -103,15 +97,13 @@ class ExactnessPropertyTest {
 
     /** Draws one of its settings anew. Only a CPU has int8. */
     private static Machine vary(Machine machine, RandomGenerator random) {
-        int part = random.nextInt(6);
-        CacheFormat cache = part < 3 ? CacheFormat.values()[random.nextInt(4)] : machine.cache();
-        int deviceLayers = part == 5 ? List.of(0, 2, 5, LAYERS).get(random.nextInt(4)) : machine.deviceLayers();
+        int part = random.nextInt(5);
+        CacheType cache = part < 3 ? CacheType.values()[random.nextInt(4)] : machine.cache();
+        int deviceLayers = part == 3 ? List.of(0, 2, 5, LAYERS).get(random.nextInt(4)) : machine.deviceLayers();
         return new Machine(
                 cache,
-                machine.corrects() ^ (part == 3),
                 part == 4 ? LONG_CONTEXT + LongRopeModel.ORIGINAL_CONTEXT - machine.context() : machine.context(),
-                cache == CacheFormat.INT8 ? 0 : deviceLayers,
-                false);
+                cache == CacheType.INT8 ? 0 : deviceLayers);
     }
 
     /** Runs the answer through failovers and moves. Returns the machine that has computed its last token. */

@@ -14,7 +14,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
@@ -22,7 +22,6 @@ import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.model.Corrections;
 import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageArithmetic;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.TensorSource;
 import shoal.bridge.model.arch.Architectures;
@@ -55,7 +54,6 @@ import shoal.codec.wire.FromStage;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
-import shoal.verticles.coordinator.model.NodeArithmetics;
 
 /** One answer by the real engine and real stages, on one thread, over machines that may differ in all that decides the bits. */
 final class MixedSwarm extends SimSurroundings implements AutoCloseable {
@@ -67,15 +65,11 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
 
     /**
      * @param deviceLayers of each of its stages; the CPU computes the rest
-     * @param isOlder whether it names its arithmetic as Shoal 0.6 does
      */
-    record Machine(CacheFormat cache, boolean corrects, int context, int deviceLayers, boolean isOlder) {
-        Machine withOlder(boolean older) {
-            return new Machine(cache, corrects, context, deviceLayers, older);
-        }
+    record Machine(CacheType cache, int context, int deviceLayers) {
 
         Machine withDeviceLayers(int layers) {
-            return new Machine(cache, corrects, context, layers, isOlder);
+            return new Machine(cache, context, layers);
         }
     }
 
@@ -205,7 +199,7 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
         return new Pipeline(
                 route.epoch(),
                 pipeline(route, MixedSwarm::contact).hops().stream()
-                        .map(hop -> new Pipeline.Hop(hop.shard(), hop.node(), "", Set.of(ActivationType.values())))
+                        .map(hop -> new Pipeline.Hop(hop.shard(), hop.node(), ""))
                         .toList());
     }
 
@@ -329,10 +323,7 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
                 : new SplitKernels(List.of(
                         new SplitKernels.Share(new Device(cpu), machine.deviceLayers), new SplitKernels.Share(cpu, 0)));
         Stage stage = Architectures.open(
-                model,
-                place.layers,
-                StageSettings.of(kernels, machine.context, machine.cache),
-                machine.corrects ? WINDOW : Corrections.NONE);
+                model, place.layers, new StageSettings(kernels, machine.context, machine.cache), WINDOW);
         return new PipelineStage(stage, () -> tokenizer, 1 << 20, new KvBackupStore(0), _ -> {});
     }
 
@@ -347,17 +338,13 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
                 true,
                 1000,
                 stage.join(epoch),
-                machine.isOlder ? arithmetic.inOlderFiles().textOfOlderNodes() : arithmetic.text(),
+                arithmetic.text(),
                 0,
                 Result.HeldCopies.NONE,
-                stage.stage().contextLength());
-        return machine.isOlder
-                ? NodeArithmetics.complete(
-                        accepted,
-                        node,
-                        new NodeArithmetics.OlderNode(machine.cache.label(), true),
-                        StageArithmetic.shortRopeContext(model.header()))
-                : accepted;
+                stage.stage().contextLength(),
+                0,
+                false);
+        return accepted;
     }
 
     private void send(NodeId node, Frame frame) {

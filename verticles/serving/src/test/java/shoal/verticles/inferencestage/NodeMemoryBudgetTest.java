@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.make.FileType;
 import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
@@ -67,7 +67,7 @@ final class NodeMemoryBudgetTest {
                 ModelFile file = ModelFile.open(wish.file())) {
             LongSupplier reserve = () -> memory.reserve(
                             file.header(),
-                            CacheFormat.F16,
+                            CacheType.F16,
                             wish,
                             ExpertRegistry.of(file.header()),
                             List.of(),

@@ -96,7 +96,7 @@ final class SlowExpertsTest {
         // This ends drafts, which could need an expert that their answer does not.
         loop.scheduler.withPaging(() -> true);
         for (int i = 0; i < CUT.size(); i++) {
-            loop.stages[i].paged(caches.get(i), 0).paging().setUnderstood(true);
+            loop.stages[i].paged(caches.get(i), 0);
         }
         return loop;
     }

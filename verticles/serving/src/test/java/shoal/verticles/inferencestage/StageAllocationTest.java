@@ -127,7 +127,10 @@ class StageAllocationTest {
                 ActivationType.F16,
                 CONTEXT,
                 false,
-                new Command.Term(Hash256.ZERO, 1));
+                new Command.Term(Hash256.ZERO, 1),
+                Command.Senders.NONE,
+                false,
+                false);
     }
 
     /** A thousand tokens of one sequence, over again when its context is full. @return bytes of each stage */

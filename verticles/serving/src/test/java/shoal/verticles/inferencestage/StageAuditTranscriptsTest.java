@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.generate.Recomputation;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -28,6 +28,7 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageSettings;
 import shoal.bridge.model.arch.Architectures;
+import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Choosing;
@@ -56,7 +57,7 @@ class StageAuditTranscriptsTest {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
                 ModelFile file = ModelFile.open(name.equals("stories") ? STORIES : TinyModels.file(name))) {
-            var settings = StageSettings.of(kernels, 512, CacheFormat.F16);
+            var settings = new StageSettings(kernels, 512, CacheType.F16);
             int last = Architectures.config(file.header()).layers() - 1;
             List<Stage> layers = Stream.of(
                             new LayerRange(0, 0), new LayerRange(1, last - 1), new LayerRange(last, last))
@@ -138,7 +139,8 @@ class StageAuditTranscriptsTest {
                         ? null
                         : Choosing.of(new Sampling(0.8f, 40, 0.9f, 0.05f, 1), 1, 1, SamplingState.START, tokens);
                 try (Stage stage = Recomputation.open(file, setup, kernels);
-                        var sequence = new Recomputation(stage, setup, choosing, () -> Tokenizers.of(file.header()))) {
+                        var sequence = new Recomputation(
+                                stage, setup, choosing, each -> Sampler.of(each, Tokenizers.of(file.header())))) {
                     sequence.add(HashChain.rows(tokens));
                     hashes.append(' ').append(sequence.claim().result().toShortHex());
                 }
@@ -168,7 +170,8 @@ class StageAuditTranscriptsTest {
                             claim.choice().state(),
                             tokens);
             try (Stage stage = Recomputation.open(file, claim.setup(), kernels);
-                    var again = new Recomputation(stage, claim.setup(), choosing, () -> Tokenizers.of(file.header()))) {
+                    var again = new Recomputation(
+                            stage, claim.setup(), choosing, each -> Sampler.of(each, Tokenizers.of(file.header())))) {
                 for (int first = 0; first < length; first += 23) {
                     int count = Math.min(23, length - first);
                     again.add(
@@ -191,6 +194,6 @@ class StageAuditTranscriptsTest {
                         Hash256.ZERO,
                         Hash256.ZERO,
                         SumOrder.NAME,
-                        CacheFormat.F16);
+                        CacheType.F16);
     }
 }

@@ -105,10 +105,9 @@ final class StageLoop implements AutoCloseable {
         this.type = type;
         this.stepNanos = stepNanos;
         scheduler = new Scheduler(
-                        7,
-                        new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
-                        (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most))
-                .reportingCacheHits();
+                7,
+                new Scheduler.Settings(1, 16, 16, 4, Duration.ofSeconds(60)),
+                (tokens, most) -> new PromptLookup().draft(new TokenHistory(tokens), most));
         if (draftModel != null) {
             scheduler.withDraftModel();
         }
@@ -124,7 +123,7 @@ final class StageLoop implements AutoCloseable {
         KvBackupStore shelf = shelves[stage];
         shelves[stage] = new KvBackupStore(copyBytes);
         var made = new PipelineStage(layers.get(stage), () -> tokenizer, 1 << 20, shelf, _ -> {});
-        made.copyAnew(true);
+        made.copyAnew();
         return made;
     }
 
@@ -141,7 +140,7 @@ final class StageLoop implements AutoCloseable {
                         new StageTraits.Room(1000, Long.signum(stage.memory().snapshotBytes())))
                 .toList();
         var traits = new StageTraits(
-                rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null, draftModel != null, false);
+                rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null, false, 0, Integer.MAX_VALUE);
         inputs.add(new Input.Ready(epoch, layers.size(), 1000, fresh, copies, false, traits));
     }
 
@@ -340,7 +339,10 @@ final class StageLoop implements AutoCloseable {
                 type,
                 512,
                 false,
-                new Command.Term(Hash256.ZERO, 1));
+                new Command.Term(Hash256.ZERO, 1),
+                Command.Senders.NONE,
+                false,
+                false);
     }
 
     @Override

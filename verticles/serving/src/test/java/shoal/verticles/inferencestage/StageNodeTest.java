@@ -46,6 +46,7 @@ import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameType;
 import shoal.codec.wire.Overlays;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -123,14 +124,12 @@ class StageNodeTest {
                     CONTEXT,
                     false,
                     new Command.Term(Hash256.ZERO, 1),
-                    senders);
+                    senders,
+                    false,
+                    false);
             String json = EnvelopeCodec.write(new Envelope.Request("1", "test", null, task));
-            return await(bus.ask(
-                    BusAddresses.EXECUTE_TASK,
-                    new StageMessage.WithCache<>(
-                            (Command.ExecuteTask)
-                                    EnvelopeCodec.readRequest(json).command(),
-                            false)));
+            return await(bus.ask(BusAddresses.EXECUTE_TASK, (Command.ExecuteTask)
+                    EnvelopeCodec.readRequest(json).command()));
         }
 
         FrameStream streamFrom(QuicEndpoint sender) {
@@ -150,7 +149,7 @@ class StageNodeTest {
 
     private QuicEndpoint endpoint(Role role) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", Protocol.CURRENT);
         endpoints.add(await(QuicEndpoint.open(
                 Vertx.vertx(new VertxOptions().setEventLoopPoolSize(1)), Identity.create(), settings)));
         return endpoints.getLast();

@@ -96,7 +96,7 @@ class LayersLoadTest {
 
     private Result.ShardReady load(Peer node, int shardId, LayerRange layers, Hash256 hash) {
         var command = new Command.LoadShard(shardId, "stories.gguf", layers, hash);
-        return await(node.bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(command, false)));
+        return await(node.bus.ask(BusAddresses.LOAD_SHARD, command));
     }
 
     @Test
@@ -222,7 +222,7 @@ class LayersLoadTest {
         try (var seeder = ScriptedSeeder.ofFirst(file.pieces().count() / 2, file, bytes)) {
             node.hint(seeder.contact());
             var command = new Command.LoadShard(3, "stories.gguf", new LayerRange(0, 7), file.piecesRoot());
-            var loading = node.bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(command, false));
+            var loading = node.bus.ask(BusAddresses.LOAD_SHARD, command);
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);
@@ -238,8 +238,7 @@ class LayersLoadTest {
             assertEquals(1, host.loaded().size());
             assertEquals(
                     ready.path(),
-                    await(node.bus.ask(BusAddresses.LOAD_SHARD, new StageMessage.WithCache<>(command, false)))
-                            .path(),
+                    await(node.bus.ask(BusAddresses.LOAD_SHARD, command)).path(),
                     "the file has moved since it was opened");
         }
     }
@@ -258,9 +257,7 @@ class LayersLoadTest {
             node.hint(seeder.contact());
             var all = new LayerRange(0, 7);
             var loading = node.bus.ask(
-                    BusAddresses.LOAD_SHARD,
-                    new StageMessage.WithCache<>(
-                            new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()), false));
+                    BusAddresses.LOAD_SHARD, new Command.LoadShard(3, "stories.gguf", all, file.piecesRoot()));
             Command.ShardProgress half;
             do {
                 half = told.poll(20, TimeUnit.SECONDS);

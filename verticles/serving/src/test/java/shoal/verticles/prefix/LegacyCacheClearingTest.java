@@ -15,6 +15,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.member.Charter;
 import shoal.codec.prefix.PrefixMessage;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.client.BlockingWait;
@@ -24,7 +25,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** A node that exchanges no records stands for a role or an earlier version. */
 @Timeout(120)
-final class LegacyCacheClearingTest {
+final class RoleCacheClearingTest {
     private final Vertx vertx = Vertx.vertx();
 
     @AfterEach
@@ -44,7 +45,7 @@ final class LegacyCacheClearingTest {
                     stream.end();
                 }));
         BlockingWait.await(desk.connect(node.advertised().getFirst()));
-        var older = new LegacyCacheClearing(
+        var older = new RoleCacheClearing(
                 desk,
                 new SwarmStore(directory)
                         .found(new Charter("home", "shoal", false, List.of(), List.of(), List.of(), 0), "desk"));
@@ -64,12 +65,6 @@ final class LegacyCacheClearingTest {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint("127.0.0.1", 0),
-                        List.of(),
-                        Role.NODE,
-                        "test",
-                        null,
-                        "test",
-                        QuicEndpoint.PROTOCOL)));
+                        new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "test", null, "test", Protocol.CURRENT)));
     }
 }

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -87,11 +87,11 @@ class PrefixStoreTest {
         RandomModel.write(Recipe.of(recipe), FileType.Q8_0, false, 1, directory.resolve("model.gguf"), _ -> {});
         file = own(ModelFile.open(directory.resolve("model.gguf")));
         layers = Architectures.config(file.header()).layers();
-        return stage(0, layers - 1, CacheFormat.F16);
+        return stage(0, layers - 1, CacheType.F16);
     }
 
-    private Stage stage(int first, int last, CacheFormat type) {
-        return own(Architectures.open(file, new LayerRange(first, last), StageSettings.of(kernels, 1024, type)));
+    private Stage stage(int first, int last, CacheType type) {
+        return own(Architectures.open(file, new LayerRange(first, last), new StageSettings(kernels, 1024, type)));
     }
 
     private PrefixStore shelf(String name, long quota) {
@@ -160,7 +160,7 @@ class PrefixStoreTest {
 
         PrefixStore second = shelf("second", 1 << 30);
         PageHashes pages = PageHashes.of(PROMPT, 64);
-        Stage front = stage(0, 0, CacheFormat.F16);
+        Stage front = stage(0, 0, CacheType.F16);
         first.load(KIND, pages, SharedStage.alone(front)).close();
         for (LayerRange some : List.of(front.range(), new LayerRange(1, layers - 1))) {
             mirror(first, second, KIND, pages, some, 0);
@@ -186,18 +186,18 @@ class PrefixStoreTest {
         Stage whole = model(recipe);
         int[] prompt = new Random(2).ints(PrefillMessage.CHUNK + 21, 3, 200).toArray();
         SequenceMemory memory = own(whole.openSequence());
-        prefill(whole, Arrays.copyOf(prompt, prompt.length - 1), CacheFormat.F16, memory);
+        prefill(whole, Arrays.copyOf(prompt, prompt.length - 1), CacheType.F16, memory);
         assertArrayEquals(logits(whole, prompt), logits(whole, memory, prompt));
 
         var blocks = new ArrayDeque<Frame>();
         try (var cut = new PrefillReader(List.of(
-                SharedStage.alone(stage(0, 0, CacheFormat.F16)),
-                SharedStage.alone(stage(1, layers - 1, CacheFormat.F16))))) {
-            cut.read(Arrays.copyOf(PROMPT, 70), CacheFormat.F16, block -> blocks.add(block.toFrame()));
+                SharedStage.alone(stage(0, 0, CacheType.F16)),
+                SharedStage.alone(stage(1, layers - 1, CacheType.F16))))) {
+            cut.read(Arrays.copyOf(PROMPT, 70), CacheType.F16, block -> blocks.add(block.toFrame()));
         }
         SequenceMemory joined = own(whole.openSequence());
         PrefillReceiver.receive(
-                joined, 70, CacheFormat.F16, _ -> (PrefillMessage.Block) PrefillMessage.of(blocks.remove()));
+                joined, 70, CacheType.F16, _ -> (PrefillMessage.Block) PrefillMessage.of(blocks.remove()));
         assertArrayEquals(logits(whole, PROMPT), logits(whole, joined, PROMPT));
     }
 
@@ -220,11 +220,11 @@ class PrefixStoreTest {
                 expected,
                 logits(whole, own(shelf.load(KIND, PageHashes.of(PROMPT, 64), SharedStage.alone(whole))), PROMPT));
         SequenceMemory sent = own(whole.openSequence());
-        prefill(whole, Arrays.copyOf(PROMPT, 70), CacheFormat.F32, sent);
+        prefill(whole, Arrays.copyOf(PROMPT, 70), CacheType.F32, sent);
         assertArrayEquals(expected, logits(whole, sent, PROMPT));
     }
 
-    private void prefill(Stage stage, int[] tokens, CacheFormat sent, SequenceMemory to) throws IOException {
+    private void prefill(Stage stage, int[] tokens, CacheType sent, SequenceMemory to) throws IOException {
         var blocks = new ArrayDeque<Frame>();
         var turns = new AtomicInteger();
         var turnOfBlock = new ArrayList<Integer>();
@@ -257,8 +257,8 @@ class PrefixStoreTest {
     @Test
     void typesAreConvertedAsTheEngineRounds() throws IOException {
         model("llama-tiny");
-        Stage exact = stage(0, layers - 1, CacheFormat.F32);
-        for (CacheFormat type : List.of(CacheFormat.F16, CacheFormat.Q8_0, CacheFormat.INT8)) {
+        Stage exact = stage(0, layers - 1, CacheType.F32);
+        for (CacheType type : List.of(CacheType.F16, CacheType.Q8_0, CacheType.INT8)) {
             var engine = (HostSequence) read(stage(0, layers - 1, type), PROMPT);
             var converted = (HostSequence) own(exact.openSequence());
             prefill(exact, Arrays.copyOf(PROMPT, 64), type, converted);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.generate.GenerationRequest;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -38,6 +38,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.prefix.PrefillMessage;
 import shoal.codec.prefix.StateKind;
 import shoal.codec.wire.ErrorCode;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.StreamKind;
@@ -73,12 +74,12 @@ class RemotePrefillClientTest {
         RandomModel.write(Recipe.of("llama-tiny"), FileType.Q8_0, false, 1, directory.resolve("model.gguf"), _ -> {});
         file = ModelFile.open(directory.resolve("model.gguf"));
         kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1)).kernels();
-        generator = LocalGenerator.open(file, StageSettings.of(kernels, 1024, CacheFormat.F16));
+        generator = LocalGenerator.open(file, new StageSettings(kernels, 1024, CacheType.F16));
         generator.generate(GenerationRequest.of(PROMPT, 3, Sampling.GREEDY), ALONE::add);
         try (var reading = new PrefillReader(List.of(SharedStage.alone(generator.onlyStage())))) {
             reading.read(
                     Arrays.copyOf(PROMPT, PROMPT.length - 1),
-                    CacheFormat.F16,
+                    CacheType.F16,
                     block -> BLOCKS.add((PrefillMessage.Block) PrefillMessage.of(block.toFrame())));
         }
         vertx = Vertx.vertx();
@@ -102,13 +103,7 @@ class RemotePrefillClientTest {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint("127.0.0.1", 0),
-                        List.of(),
-                        Role.NODE,
-                        "test",
-                        null,
-                        "test",
-                        QuicEndpoint.PROTOCOL)));
+                        new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "test", null, "test", Protocol.CURRENT)));
     }
 
     @AfterAll
@@ -127,7 +122,7 @@ class RemotePrefillClientTest {
                         () -> asker.connect(reader.contact()),
                         generator.onlyStage(),
                         () -> KIND,
-                        CacheFormat.F16,
+                        CacheType.F16,
                         outcomes::add)
                 .assuming(localPerToken));
         var heard = new ArrayList<LocalGenerator.Token>();

@@ -16,7 +16,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
-import shoal.codec.wire.Protocol;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 import shoal.codec.wire.StreamKind;
@@ -70,7 +69,7 @@ public final class DhtFuzz implements Fuzzed {
         for (byte[] message : Fuzzed.split(input)) {
             if (message.length > 0) {
                 var frames = new ArrayList<Frame>();
-                var decoder = new FrameDecoder(StreamKind.DHT, Protocol.V2, ByteBuffer::allocate);
+                var decoder = new FrameDecoder(StreamKind.DHT);
                 decoder.limit(16 << 10);
                 Fuzzed.mayRefuse(() -> decoder.feed(ByteBuffer.wrap(message, 1, message.length - 1), frames::add));
                 frames.forEach(frame -> run.hear(message[0] & 0xff, frame));

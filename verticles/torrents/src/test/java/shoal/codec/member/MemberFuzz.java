@@ -69,7 +69,7 @@ public final class MemberFuzz implements Fuzzed {
     private void redeem(Frame frame) {
         try {
             if (frame instanceof Frame.Redeem wish) {
-                ledger.redeem(wish, machine.id(), true, roster, 1, 2);
+                ledger.redeem(wish, machine.id(), roster, 1, 2);
             }
         } catch (NotAdmittedException declared) {
             // The ticket is another.

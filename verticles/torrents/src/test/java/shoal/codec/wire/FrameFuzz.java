@@ -47,10 +47,7 @@ public final class FrameFuzz implements Fuzzed {
         if (input.length == 0) {
             return;
         }
-        var decoder = new FrameDecoder(
-                KINDS[(input[0] & 0x7f) % KINDS.length],
-                input[0] < 0 ? Protocol.V1 : Protocol.V2,
-                ByteBuffer::allocate);
+        var decoder = new FrameDecoder(KINDS[(input[0] & 0x7f) % KINDS.length]);
         decoder.limit(LIMIT);
         Fuzzed.mayRefuse(() -> Fuzzed.split(Arrays.copyOfRange(input, 1, input.length))
                 .forEach(read -> decoder.feed(ByteBuffer.wrap(read), FrameFuzz::take)));

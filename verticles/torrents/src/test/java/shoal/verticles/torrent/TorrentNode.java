@@ -13,6 +13,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -53,13 +54,7 @@ public final class TorrentNode implements AutoCloseable {
                 vertx,
                 Identity.create(),
                 new QuicEndpoint.Settings(
-                        new Endpoint("127.0.0.1", 0),
-                        List.of(),
-                        Role.NODE,
-                        "test",
-                        null,
-                        "test",
-                        QuicEndpoint.PROTOCOL)));
+                        new Endpoint("127.0.0.1", 0), List.of(), Role.NODE, "test", null, "test", Protocol.CURRENT)));
         await(vertx.deployVerticle(new PieceServerVerticle(endpoint, store, bus, profile, seeded)));
         await(vertx.deployVerticle(new PieceFetcherVerticle(
                 endpoint,

@@ -17,10 +17,10 @@ import shoal.bridge.model.text.ChatEncoder;
 import shoal.bridge.model.text.ChatTemplate;
 import shoal.bridge.model.text.Detokenizer;
 import shoal.bridge.model.text.PictureMarks;
-import shoal.bridge.model.text.ThinkingBudget;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
+import shoal.codec.wire.ThinkingBudget;
 
 /**
  * One model's chat format: the prompt of a conversation with tools, the grammar that a request calls for, and the
@@ -182,8 +182,8 @@ public final class ChatFormat {
                 .gbnf(start(dialect.form, prompt, from));
     }
 
-    /** The grammar with the budget for thinking that the variables set. It stays as it is if they set none, or if the reply has no thought. */
-    public String limitThinking(
+    /** The budget for thinking that the variables set; null if they set none, or if the reply has no thought. */
+    public @Nullable ThinkingBudget thinkingBudget(
             String grammar,
             List<Integer> prompt,
             Continuation from,
@@ -197,7 +197,7 @@ public final class ChatFormat {
         if (tokens < 0
                 || start == ReplyStart.IN_TEXT
                 || start == ReplyStart.NO_THOUGHT && (form.thinks() || !grammar.isEmpty())) {
-            return grammar;
+            return null;
         }
         List<Integer> open = spell(form.thoughtOpen());
         List<List<Integer>> answers = Stream.of(form.textOpen(), form.calls().first())
@@ -210,14 +210,13 @@ public final class ChatFormat {
                 .findFirst()
                 .orElse(open.size() - 1);
         return new ThinkingBudget(
-                        tokens,
-                        start == ReplyStart.THOUGHT_OPENED || start == ReplyStart.IN_THOUGHT,
-                        form.thoughtOpen().text(),
-                        form.thoughtClose().text(),
-                        form.thoughtClose().signs(),
-                        spell(asWritten(form.thoughtClose())),
-                        open.subList(0, telling + 1))
-                .before(grammar, tokenizer);
+                tokens,
+                start == ReplyStart.THOUGHT_OPENED || start == ReplyStart.IN_THOUGHT,
+                form.thoughtOpen().text(),
+                form.thoughtClose().text(),
+                form.thoughtClose().signs(),
+                spell(asWritten(form.thoughtClose())),
+                open.subList(0, telling + 1));
     }
 
     /** On a line of its own, where the template has it so. Behind a marker in mid-line, trained SmolLM3 repeats the question. */
@@ -246,8 +245,7 @@ public final class ChatFormat {
 
     ReplyParser parser(List<Integer> prompt, Continuation from, ToolSignatures tools, String grammar) {
         Dialect dialect = dialect(!tools.isEmpty());
-        String rules = ThinkingBudget.without(grammar);
-        return new ReplyParser(dialect.form, tools, start(dialect, prompt, from, rules), ParserTolerance.of(rules));
+        return new ReplyParser(dialect.form, tools, start(dialect, prompt, from, grammar), ParserTolerance.of(grammar));
     }
 
     private ReplyStart start(Dialect dialect, List<Integer> prompt, Continuation from, String grammar) {

@@ -3,7 +3,7 @@ package shoal.bridge.model.text.reply;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.io.IOException;
 import java.util.ArrayList;
@@ -21,9 +21,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.sampling.TokenHistory;
-import shoal.bridge.model.text.ThinkingBudget;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
+import shoal.codec.wire.ThinkingBudget;
 
 /** A model that would think for ever is stopped at its budget in each published template, and then answers. */
 @Tag("parsers")
@@ -59,13 +59,14 @@ class ThinkingBudgetTest {
             ChatFormat format = family.format();
             ToolChoice choice =
                     tools.isEmpty() ? ToolChoice.AUTO : new ToolChoice(ToolChoice.Mode.REQUIRED, null, false);
-            sampling = Sampling.GREEDY.withGrammar(format.limitThinking(
-                    format.grammar(prompt, Continuation.NONE, tools, choice, schema),
+            String grammar = format.grammar(prompt, Continuation.NONE, tools, choice, schema);
+            ThinkingBudget limit = Objects.requireNonNull(format.thinkingBudget(
+                    grammar,
                     prompt,
                     Continuation.NONE,
                     format.signatures(tools, choice),
                     Map.of(ThinkingBudget.VARIABLE, budget)));
-            ThinkingBudget limit = Objects.requireNonNull(ThinkingBudget.in(sampling.grammar(), family.tokenizer()));
+            sampling = Sampling.GREEDY.withGrammar(grammar).withThinking(limit);
             opening = limit.isOpened() ? List.of() : family.generated(limit.open());
             thought = family.generated("日本");
             closing = limit.closing();
@@ -158,20 +159,20 @@ class ThinkingBudgetTest {
         assertEquals(new Reply.Call("add", Map.of("a", 4)), call.calls().getFirst());
     }
 
-    private static int next(Family family, String grammar, String sofar, String wanted) {
+    private static int next(Family family, ThinkingBudget budget, String sofar, String wanted) {
         List<Integer> prompt = family.prompt(List.of());
         var history = new TokenHistory(prompt.stream().mapToInt(id -> id).toArray());
         family.generated(sofar).forEach(history::add);
         float[] logits = new float[family.tokenizer().size()];
         logits[family.generated(wanted).getFirst()] = 1;
-        return Sampler.of(Sampling.GREEDY.withGrammar(grammar), family.tokenizer())
+        return Sampler.of(Sampling.GREEDY.withThinking(budget), family.tokenizer())
                 .sample(logits, history, SamplingState.START)
                 .id();
     }
 
-    private static String limited(Family family, int budget) {
+    private static ThinkingBudget limited(Family family, int budget) {
         return family.format()
-                .limitThinking(
+                .thinkingBudget(
                         "",
                         family.prompt(List.of()),
                         Continuation.NONE,
@@ -182,19 +183,12 @@ class ThinkingBudgetTest {
     @Test
     void anAnswerIsNeverCutAndASpentBudgetAllowsNoFurtherThought() {
         Family qwen = Family.published("Qwen-Qwen3-0.6B");
-        String grammar = limited(qwen, 3);
-        assertEquals('x', next(qwen, grammar, "<think>a</think>A long answer", "x"));
-        assertEquals('x', next(qwen, grammar, "The tag <think> is quoted here", "x"));
-        assertEquals('\n', next(qwen, grammar, "<think>abc", "x"));
+        ThinkingBudget budget = limited(qwen, 3);
+        assertEquals('x', next(qwen, budget, "<think>a</think>A long answer", "x"));
+        assertEquals('x', next(qwen, budget, "The tag <think> is quoted here", "x"));
+        assertEquals('\n', next(qwen, budget, "<think>abc", "x"));
         assertNotEquals(
-                qwen.generated("<think>").getFirst(), next(qwen, grammar, "<think>abc\n</think>\n\n", "<think>"));
-        assertEquals("", limited(qwen, -1));
-    }
-
-    /** An older node takes the budget for a comment. */
-    @Test
-    void theGrammarBesideABudgetAllowsEachToken() {
-        Family qwen = Family.published("Qwen-Qwen3-0.6B");
-        assertTrue(qwen.accepts(limited(qwen, 3), "<think>Long ago</think>日本<tool_call>"));
+                qwen.generated("<think>").getFirst(), next(qwen, budget, "<think>abc\n</think>\n\n", "<think>"));
+        assertNull(limited(qwen, -1));
     }
 }

@@ -19,7 +19,6 @@ import shoal.verticles.api.http.OriginPolicy;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.config.Profile;
-import shoal.verticles.membership.Capability;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.PeopleRecord;
 import tools.jackson.databind.node.ObjectNode;
@@ -109,9 +108,6 @@ record EntranceRoutes(
             ObjectNode json = JsonResponses.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);
             now.origins(http.isSSL(), _ -> true).distinct().forEach(json.putArray("members")::add);
-            now.originsOfOthers(
-                            http.isSSL(), id -> book != null && book.versions().lacks(id, Capability.PAGE_CHALLENGE))
-                    .forEach(json.putArray("older")::add);
             Stream.of(
                             now.origins(false, _ -> true),
                             Stream.ofNullable(now.entrance().lasting()),

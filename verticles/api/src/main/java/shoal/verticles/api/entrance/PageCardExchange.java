@@ -17,7 +17,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -93,7 +92,7 @@ final class PageCardExchange {
     Future<?> tell(PageCard card) {
         boolean isNews = !card.toOrder(null, null).equals(book.cards().of(book.machine()));
         own = card;
-        book.cards().put(book.machine(), card.toOrder(null, null));
+        book.cards().put(card.toOrder(null, null));
         return Future.join(withPage()
                         .filter(id -> !id.equals(book.machine()) && (isNews || failed.contains(id)))
                         .map(id -> bus.ask(BusAddresses.EXCHANGE_RECORDS, id).onSuccess(_ -> failed.remove(id)))
@@ -108,7 +107,7 @@ final class PageCardExchange {
 
     private void read(PeerConnection peer) {
         try {
-            if (peer.has(Feature.ENTRANCE)
+            if (peer.info().isMachine(Right.ASK)
                     && !peer.id().equals(book.machine())
                     && book.cards().of(peer.id()) instanceof MemberOrder.Entrance told) {
                 boolean isNear = peer.way().isDirect()
@@ -128,7 +127,7 @@ final class PageCardExchange {
     /** For a swarm that has no people any more. */
     void close() {
         own = PageCard.CLOSED;
-        book.cards().put(book.machine(), own.toOrder(null, null));
+        book.cards().put(own.toOrder(null, null));
     }
 
     /** @param grant turns a wish into the answer to it */

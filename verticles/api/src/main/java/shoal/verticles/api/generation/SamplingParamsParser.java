@@ -53,6 +53,7 @@ final class SamplingParamsParser {
                     mirostat(body),
                     biases(body.path("logit_bias")),
                     StructuredOutputParser.read(body, warnings),
+                    null,
                     logprobs,
                     seed(body));
         } catch (IllegalArgumentException tooMuch) {

@@ -37,7 +37,7 @@ public final class RequestStatusJson {
         return ":" + write(state) + "\n: " + state.sentence().replaceAll("\\R", " ") + "\n";
     }
 
-    /** Reads a line of another machine's {@link #comment}; null for any other line, and for a kind that this version lacks. */
+    /** Reads a line of another machine's {@link #comment}; null for any other line. */
     public static @Nullable RequestStatus read(String line) {
         if (!line.startsWith(":{")) {
             return null;

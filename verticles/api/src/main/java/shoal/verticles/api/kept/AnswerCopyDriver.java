@@ -78,7 +78,7 @@ final class AnswerCopyDriver {
         toResend.remove(answer);
     }
 
-    /** A standby that returns may have started anew, and machines are upgraded one after the other. */
+    /** A standby that returns may have started anew. */
     void resendTo(NodeId standby) {
         shelf.all().stream()
                 .filter(each -> each.replica.transcript().isWhole()

@@ -7,7 +7,7 @@ import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The JSON of a {@link AnswerReplicationReply}. Shoal 0.5 knows by the field {@code term} that a machine has the answer. */
+/** The JSON of a {@link AnswerReplicationReply}.  */
 final class AnswerReplicationJson {
     private AnswerReplicationJson() {}
 
@@ -17,13 +17,12 @@ final class AnswerReplicationJson {
             case AnswerReplicationReply.Unknown() -> json;
             case AnswerReplicationReply.Taken() -> json.put("taken", true);
             case AnswerReplicationReply.Withheld() -> json.put("withheld", true);
-            case AnswerReplicationReply.Stopped() ->
-                json.put("term", 0).put("reach", -1).put("stopped", true);
+            case AnswerReplicationReply.Stopped() -> json.put("stopped", true);
             case AnswerReplicationReply.Whole whole -> {
                 if (whole.copy() instanceof AnswerReplicationRequest copy) {
                     json.put("copy", copy.toBytes());
                 }
-                yield json.put("term", 0).put("reach", Integer.MAX_VALUE).put("whole", true);
+                yield json.put("whole", true);
             }
             case AnswerReplicationReply.Unfinished(int term, int reach, boolean writes, boolean follows) ->
                 json.put("term", term).put("reach", reach).put("writes", writes).put("follows", follows);

@@ -43,7 +43,7 @@ final class BackgroundGeneration {
 
     private static final long RETRY_MILLIS = 2000;
 
-    /** The limit lies in the question, so that a successor has it too, and in its metadata, which older machines pass over. */
+    /** The limit lies in the question, so that a successor has it too. */
     private static final String MOST_REPEATS = "/metadata/shoal_max_repeats";
 
     private static final String LOOPED = "repetition";

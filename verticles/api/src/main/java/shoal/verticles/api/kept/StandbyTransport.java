@@ -12,7 +12,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.kept.AnswerCopy;
 import shoal.codec.kept.AnswerReplicationReply;
 import shoal.codec.kept.AnswerReplicationRequest;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.client.CoordinatorHttpClient;
@@ -31,7 +30,7 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
     }
 
     private boolean isStandby(PeerConnection peer) {
-        return peer.isCoordinatorOf(cluster) && peer.has(Feature.KEPT_ANSWERS);
+        return peer.isCoordinatorOf(cluster);
     }
 
     /** The first ones get the copies. Those that run coordinators come first, since every member is connected to them. */

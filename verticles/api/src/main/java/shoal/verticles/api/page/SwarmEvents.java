@@ -99,7 +99,7 @@ final class SwarmEvents {
         }
     }
 
-    /** The way is the sender's own word; an older node has none. */
+    /** The way is the sender's own word. */
     private void writeLink(ObjectNode json, NodeId from, NodeId to) {
         json.put("from", from.toHex()).put("to", to.toHex());
         Stream.ofNullable(seen.get(from))

@@ -14,7 +14,7 @@ import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.RequestIntakeMode;
 
 /**
- * The requests of this machine's clients, and the jobs of machines that are too old to list their own. The client's machine keeps the
+ * The requests of this machine's clients. The client's machine keeps the
  * list because it alone knows a request before its model is loaded, and could start it again at another coordinator. One event loop.
  */
 public final class InFlightRequests {

@@ -30,6 +30,7 @@ import shoal.verticles.order.RequestList;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 import shoal.verticles.peer.PeerRefusedException;
+import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Lets a machine's user list and cancel requests: on an administrator those of the whole swarm, and elsewhere that machine's. */
@@ -115,7 +116,10 @@ public final class RequestAdminRoutes {
         boolean ofSwarm = book.isAdministrator();
         ObjectNode json = JsonResponses.object().put("whole_swarm", ofSwarm);
         json.putArray("silent");
-        json.putArray("older");
+        ArrayNode otherVersions = json.putArray("older");
+        book.roster().members().stream()
+                .filter(member -> ofSwarm && book.versions().runsOther(member.id()))
+                .forEach(member -> otherVersions.add(member.name()));
         Future<R> mine = own.apply(ofSwarm);
         var asked = new ArrayList<>(List.of(mine));
         return peers.connected()
@@ -137,12 +141,11 @@ public final class RequestAdminRoutes {
                         .toList()))));
     }
 
-    /** An older machine refuses an order that it does not know. One that is not ready serves no HTTP, and so has no requests. */
+    /** A machine that is not ready serves no HTTP, and so has no requests. */
     private static void noteFailure(ObjectNode json, Member member, @Nullable Throwable failure) {
         ErrorCode code = failure instanceof PeerRefusedException refused ? refused.code() : ErrorCode.LOST;
         if (failure != null && code != ErrorCode.NOT_READY) {
-            json.withArrayProperty(code == ErrorCode.NOT_ALLOWED ? "older" : "silent")
-                    .add(member.name());
+            json.withArrayProperty("silent").add(member.name());
         }
     }
 }

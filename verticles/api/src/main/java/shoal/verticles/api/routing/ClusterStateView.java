@@ -29,7 +29,6 @@ import shoal.codec.residency.SharedWeights;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ModelPreset;
-import shoal.codec.wire.ProtocolExtension;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.bus.BusAddresses;
@@ -38,7 +37,6 @@ import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.driver.SingleFlight;
 import shoal.verticles.hub.ModelCatalogue;
-import shoal.verticles.peer.PeerNetwork;
 
 /** The cluster state, as the HTTP routes read it. One event loop. */
 public final class ClusterStateView {
@@ -51,7 +49,6 @@ public final class ClusterStateView {
     private final CoordinatorProxyServer door;
     private final boolean hasRoster;
     private Inventory inventory = Inventory.NONE;
-    private boolean sharesWeights = true;
     private Map<String, RequestStatus> waits = Map.of();
     private final SingleFlight<SwarmPicture> unconfirmed;
 
@@ -64,22 +61,12 @@ public final class ClusterStateView {
         bus.listen(BusAddresses.MODEL_WAITS, now -> waits = now);
     }
 
-    /** An older coordinator would answer every name with its own system prompt, so while one is there, each name is loaded by itself. */
-    public void watchCoordinators(PeerNetwork peers, String cluster) {
-        Runnable look = () -> peers.connected()
-                .onSuccess(all -> sharesWeights = all.stream()
-                        .noneMatch(peer -> peer.isCoordinatorOf(cluster) && !peer.has(ProtocolExtension.VARIANTS)));
-        peers.onPeer(_ -> look.run());
-        peers.onPeerLost(_ -> look.run());
-        look.run();
-    }
-
     /** As {@link SharedWeights#servedAs}. The machine that has handed a request on may have chosen the model's own file. */
     String servedAs(SwarmPicture swarm, String file, boolean isForwarded) {
         if (isForwarded) {
             return swarm.cardsOf(file).findAny().isPresent() ? file : swarm.loadedAs(file);
         }
-        return sharesWeights ? SharedWeights.servedAs(swarm, file) : file;
+        return SharedWeights.servedAs(swarm, file);
     }
 
     /** As {@link Residency#waits}. */
@@ -113,8 +100,7 @@ public final class ClusterStateView {
     public List<SwarmModel> namesOf(SwarmPicture swarm, ModelState load) {
         return swarm.inventory().models().stream()
                 .filter(model -> model.servedFile().equals(load.file())
-                        || sharesWeights
-                                && swarm.loadedAs(model.servedFile()).equals(load.file())
+                        || swarm.loadedAs(model.servedFile()).equals(load.file())
                                 && swarm.loads().stream()
                                         .noneMatch(own -> own.file().equals(model.servedFile())))
                 .sorted(Comparator.comparing(model -> !model.servedFile().equals(load.file())))

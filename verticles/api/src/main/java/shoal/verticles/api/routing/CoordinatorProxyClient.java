@@ -20,10 +20,8 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
-import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.ProtocolExtension;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
@@ -121,37 +119,13 @@ public final class CoordinatorProxyClient {
     }
 
     private Future<Frame.OnDuty> duty(PeerConnection peer, ModelCard model) {
-        Hash256 root = Hash256.parse(model.facts().digest());
-        return peer.has(Feature.TAKEOVER)
-                ? peer.ask(StreamKind.GENERATE, new Frame.AskDuty(peer.has(Feature.MACHINE) ? root : null), ASK_TIMEOUT)
-                        .map(Frame.OnDuty.class::cast)
-                : clusterView
-                        .whole(false)
-                        .map(swarm -> new Frame.OnDuty(
-                                root,
-                                swarm.cardsOf(model.file())
-                                        .filter(card -> card.coordinator().equals(peer.id()))
-                                        .map(CoordinatorCard::duty)
-                                        .findFirst()
-                                        .orElse(Duty.NOT_READY),
-                                ""));
+        var question = new Frame.AskDuty(Hash256.parse(model.facts().digest()));
+        return peer.ask(StreamKind.GENERATE, question, ASK_TIMEOUT).map(Frame.OnDuty.class::cast);
     }
 
     /** As {@link LocalJobSubmitter#start}, at another coordinator. */
     JobAttempt start(NodeId coordinator, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
-        Future<FrameStream> stream = peers.connect(coordinator).compose(peer -> {
-            if (peer.has(Feature.TAKEOVER)
-                    && (peer.has(ProtocolExtension.VARIANTS)
-                            || !(job instanceof JobMessage.StartGeneration text)
-                            || text.variant() == null)) {
-                return peer.open(StreamKind.DOOR);
-            }
-            heard.accept(
-                    new JobMessage.GenerationEvent.Failed(
-                            ErrorCode.LOST,
-                            "an older Shoal has taken over, which cannot go on with this answer. Ask again, and update Shoal there"));
-            return Future.failedFuture("it is too old");
-        });
+        Future<FrameStream> stream = peers.connect(coordinator).compose(peer -> peer.open(StreamKind.DOOR));
         return new RemoteJobAttempt(vertx(), stream, model, job, heard);
     }
 
@@ -162,7 +136,7 @@ public final class CoordinatorProxyClient {
                 .compose(swarm -> peers.connected()
                         .compose(all -> Future.all(all.stream()
                                 .filter(peer -> peer.isCoordinatorOf(cluster))
-                                .filter(peer -> !peer.has(Feature.CARDS)
+                                .filter(peer -> !peer.info().isMachine(Right.FILES)
                                         || !swarm.inventory().hasRoster()
                                         || swarm.cards().stream()
                                                 .anyMatch(card -> card.leads()
@@ -231,8 +205,7 @@ public final class CoordinatorProxyClient {
                 .timeout(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(stream -> Future.future(taken -> {
                     var handed = new ProxiedRequest(request, stream, wanted, taken);
-                    if (request.trace() instanceof TraceContext trace
-                            && stream.peer().has(Feature.TRACES)) {
+                    if (request.trace() instanceof TraceContext trace) {
                         stream.send(new Frame.DoorTrace(trace));
                     }
                     handed.begin(ask);

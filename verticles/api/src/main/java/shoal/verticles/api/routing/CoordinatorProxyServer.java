@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
@@ -32,7 +31,6 @@ import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.HttpResourceBudget;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.SameOriginCheck;
-import shoal.verticles.api.requests.InFlightRequest;
 import shoal.verticles.api.requests.InFlightRequests;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
@@ -170,7 +168,7 @@ public final class CoordinatorProxyServer {
     /** A member that lacks the right to ask cannot open this kind of stream. */
     private boolean isMember(PeerConnection peer) {
         return peer.isTrusted()
-                && peer.has(Feature.MEMBERS)
+                && peer.info().takes(StreamKind.MEMBERS)
                 && peer.cluster().equals(profile.cluster().name());
     }
 
@@ -200,9 +198,6 @@ public final class CoordinatorProxyServer {
         private boolean gone;
         private @Nullable JobAttempt attempt;
         private @Nullable RequestFootprint footprint;
-
-        /** Null if the other machine lists the request. */
-        private InFlightRequest.@Nullable Job listed;
 
         OwnedElsewhere(FrameStream stream) {
             this.stream = stream;
@@ -268,11 +263,6 @@ public final class CoordinatorProxyServer {
                                 : new JobMessage.BadRequest(why));
                 return;
             }
-            if (!wish.isListed()) {
-                listed = requests.open(job.user(), file, file, stream.peer().id())
-                        .add(job, this::withdraw);
-                listed.sentTo(endpoint.nodeId());
-            }
             attempt = own.start(own.of(file), job, footprint, this::tell);
         }
 
@@ -288,14 +278,7 @@ public final class CoordinatorProxyServer {
         }
 
         private void tell(JobMessage news) {
-            if (listed != null) {
-                listed.hear(news);
-            }
-            if (!(news instanceof JobMessage.GenerationEvent.Prefilling prefill)
-                    || stream.peer().has(Feature.READING)
-                            && (listed == null || !prefill.text().isEmpty())) {
-                stream.send(ProxyMessageCodec.write(news));
-            }
+            stream.send(ProxyMessageCodec.write(news));
             if (LocalJobSubmitter.isLast(news)) {
                 stream.end();
                 stop();
@@ -303,9 +286,6 @@ public final class CoordinatorProxyServer {
         }
 
         private void stop() {
-            if (listed != null) {
-                listed.close();
-            }
             if (attempt != null) {
                 attempt.stop();
             }

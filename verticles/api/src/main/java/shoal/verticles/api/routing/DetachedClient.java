@@ -5,7 +5,6 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.parsetools.RecordParser;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -136,15 +135,9 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     }
 
     private void read(String line) {
-        RequestStatus before = lastRead;
         lastRead = RequestStatusJson.read(line);
         if (lastRead != null) {
             awaits(lastRead);
-        } else if (line.startsWith(": ")) {
-            // An older machine sends the sentence alone.
-            if (before == null && !line.equals(": keep-alive")) {
-                awaits(RequestStatus.of(RequestStatus.Kind.RECOVERING, "", List.of(), line.substring(2)));
-            }
         } else if (line.startsWith("data: {") || line.startsWith("{")) {
             event(JsonMapper.shared().readTree(line.substring(line.indexOf('{'))));
         }

@@ -57,7 +57,7 @@ public final class ModelJson {
         return list;
     }
 
-    /** The list for a role or an older machine that polls this one: its own coordinators' models, and how they are. */
+    /** The list for a role that polls this one: its own coordinators' models, and how they are. */
     public static ObjectNode listForPoll(SwarmPicture here) {
         ObjectNode list = list(here.running());
         ObjectNode self = list.putObject("coordinator")

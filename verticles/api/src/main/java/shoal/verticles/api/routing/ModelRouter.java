@@ -447,7 +447,7 @@ public final class ModelRouter {
             };
         }
 
-        /** The other machine may have another default, and an older one knows its model by the file alone. Null if the body will do as it came. */
+        /** The other machine may have another default. Null if the body will do as it came. */
         private Future<@Nullable Buffer> addressed(ModelCard model) {
             return model.file().equals(body.path("model").asString("")) && lost == null && request.hasRawBody()
                     ? Future.succeededFuture(null)

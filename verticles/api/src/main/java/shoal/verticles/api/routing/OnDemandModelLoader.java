@@ -181,7 +181,7 @@ public final class OnDemandModelLoader {
         }
     }
 
-    /** Completes when the model has left, or is found to stay for its running answers or for an older machine. */
+    /** Completes when the model has left, or is found to stay for its running answers . */
     public Future<?> unload(ModelCard model) {
         return bus.clusterState(false)
                 .map(swarm -> swarm.loadedAs(model.file()))

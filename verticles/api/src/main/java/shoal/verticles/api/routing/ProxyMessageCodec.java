@@ -69,11 +69,6 @@ final class ProxyMessageCodec {
         DISCARD
     }
 
-    /** The bits of a client's wishes. */
-    private static final int RECEIPT = 1;
-
-    private static final int UNSTORED = 2;
-
     private final ByteWriter out = new ByteWriter();
 
     private ProxyMessageCodec() {}
@@ -85,14 +80,16 @@ final class ProxyMessageCodec {
     }
 
     /**
-     * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an embedding; by {@link
-     * Addressed#isListed}; and by its {@link JobMessage.Variant}, if it has one.
+     * A job is followed by the file of its model, since a machine coordinates several; by its user, if it is an
+     * embedding; and by its {@link JobMessage.Variant}, if it has one.
      */
     static Frame write(JobMessage.Job job, String model) {
         var writer = new ProxyMessageCodec();
         writer.put((JobMessage) job);
         writer.out.putText(model);
-        (job instanceof JobMessage.Embed ? writer.out.putText(job.user()) : writer.out).putByte(1);
+        if (job instanceof JobMessage.Embed) {
+            writer.out.putText(job.user());
+        }
         if (job instanceof JobMessage.StartGeneration text && text.variant() instanceof JobMessage.Variant variant) {
             writer.out.putSizedBytes(variant.preset().toBytes());
             writer.putOptional(
@@ -205,7 +202,8 @@ final class ProxyMessageCodec {
         out.putText(client.answer()).putText(client.user());
         putOptional(client.form(), out::putText);
         putFlag(client.streamed());
-        out.putByte((client.receipt() ? RECEIPT : 0) | (client.unstored() ? UNSTORED : 0));
+        putFlag(client.receipt());
+        putFlag(client.unstored());
         putOptional(client.trace(), trace -> out.putText(trace.traceparent()));
         putOptional(job.resumed(), resumed -> {
             putTokens(resumed.prompt());
@@ -295,11 +293,7 @@ final class ProxyMessageCodec {
         return read(frame, job, Reader::message);
     }
 
-    /**
-     * @param model empty from a version that names none
-     * @param isListed whether the sender lists its open requests itself, as it does from 0.6 on
-     */
-    record Addressed(JobMessage.Job job, String model, boolean isListed) {}
+    record Addressed(JobMessage.Job job, String model) {}
 
     /** @throws MalformedException if the frame holds no job */
     static Addressed readJob(Frame frame, String id) {
@@ -307,17 +301,14 @@ final class ProxyMessageCodec {
             if (!(reader.message() instanceof JobMessage.Job job)) {
                 throw new MalformedException("a door's first message is a job");
             }
-            String model = reader.in().remaining() == 0 ? "" : reader.shortText();
-            String user =
-                    job instanceof JobMessage.Embed && reader.in().remaining() > 0 ? reader.shortText() : job.user();
-            boolean isListed = reader.in().remaining() > 0 && reader.flag();
+            String model = reader.shortText();
+            String user = job instanceof JobMessage.Embed ? reader.shortText() : job.user();
             return new Addressed(
                     job instanceof JobMessage.StartGeneration text
                                     && reader.in().remaining() > 0
                             ? text.of(reader.variant())
                             : job.by(user),
-                    model,
-                    isListed);
+                    model);
         });
     }
 
@@ -352,32 +343,22 @@ final class ProxyMessageCodec {
                             text(),
                             tokenized(),
                             list(() -> new JobMessage.Warning(text(), text())).stream()
-                                    .map(warning -> in.remaining() == 0 ? warning : warning.keeping(number()))
+                                    .map(warning -> warning.keeping(number()))
                                     .toList());
                 case TOO_LONG -> new JobMessage.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new JobMessage.BadRequest(text());
                 case PREFILLING ->
-                    new JobMessage.GenerationEvent.Prefilling(
-                            text(),
-                            in.remaining() == 0 ? -1 : number(101) - 1,
-                            in.remaining() == 0 ? List.of() : list(this::shortText),
-                            in.remaining() > 0 && flag());
+                    new JobMessage.GenerationEvent.Prefilling(text(), number(101) - 1, list(this::shortText), flag());
                 case WAITING -> new JobMessage.Waiting(text(), false);
                 case SCORES -> new JobMessage.GenerationEvent.PromptScored(list(this::logprobs));
                 case PIECE ->
                     new JobMessage.GenerationEvent.Token(
-                            list(this::event),
-                            logprobs(),
-                            ChosenToken.read(in),
-                            Provenance.read(in),
-                            in.remaining() == 0 ? -1 : number());
+                            list(this::event), logprobs(), ChosenToken.read(in), Provenance.read(in), number());
                 case ENDED -> ended();
                 case BROKEN -> new JobMessage.GenerationEvent.Failed(ErrorCode.ofNumber(number()), text());
                 case EMBEDDED ->
                     new JobMessage.Embedded(
-                            list(this::vector),
-                            number(),
-                            in.remaining() == 0 ? List.of() : list(() -> new JobMessage.Warning(text(), text())));
+                            list(this::vector), number(), list(() -> new JobMessage.Warning(text(), text())));
             };
         }
 
@@ -399,18 +380,13 @@ final class ProxyMessageCodec {
         }
 
         private JobMessage.Client client() {
-            String answer = shortText();
-            String user = shortText();
-            String form = optional(this::shortText);
-            boolean streamed = flag();
-            int wishes = number(RECEIPT | UNSTORED);
             return new JobMessage.Client(
-                    answer,
-                    user,
-                    form,
-                    streamed,
-                    (wishes & RECEIPT) != 0,
-                    (wishes & UNSTORED) != 0,
+                    shortText(),
+                    shortText(),
+                    optional(this::shortText),
+                    flag(),
+                    flag(),
+                    flag(),
                     TraceContext.parse(optional(this::shortText)));
         }
 

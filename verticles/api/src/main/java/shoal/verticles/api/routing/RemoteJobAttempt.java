@@ -11,7 +11,7 @@ import shoal.verticles.peer.FrameStream;
 
 /** An attempt at a job by another machine's coordinator. One event loop. */
 final class RemoteJobAttempt implements JobAttempt {
-    /** A reset would drop the wish to discard on its way. An older coordinator needs one, since it reads that wish as one to finish. */
+    /** A reset would drop the wish to discard on its way.  */
     private static final long DISCARD_MILLIS = 2000;
 
     private final Vertx vertx;

@@ -50,7 +50,7 @@ public final class RequestQueues {
     }
 
     private void heard(Runner runner) {
-        ModelServingNodes nodes = ModelServingNodes.of(runner);
+        ModelServingNodes nodes = runner.nodes();
         if (!nodes.placed().isEmpty() && runner.card() instanceof CoordinatorCard card) {
             Integer before = pipelines.put(card.file(), nodes.pipelines());
             RequestQueue<Promise<Void>> queue = queues.get(new Key(Work.JOBS, card.file()));

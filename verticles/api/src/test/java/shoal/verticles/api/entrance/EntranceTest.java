@@ -41,6 +41,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.member.Charter;
 import shoal.codec.member.Roster;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -120,7 +121,7 @@ final class EntranceTest {
                 "shoal",
                 null,
                 "test",
-                QuicEndpoint.PROTOCOL,
+                Protocol.CURRENT,
                 admission,
                 LocalSecret.ofUser());
         return QuicEndpoint.open(vertx, key, settings).await();

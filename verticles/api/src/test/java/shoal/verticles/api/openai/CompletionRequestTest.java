@@ -49,6 +49,7 @@ final class CompletionRequestTest {
                         new Sampling.Mirostat(4, 0.2f),
                         List.of(new Sampling.Bias(5, -100)),
                         "root ::= \"yes\"",
+                        null,
                         3,
                         7),
                 read(all).sampling());

@@ -28,6 +28,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -241,7 +242,7 @@ class CoordinatorProxyServerTest {
                 new ProfileReader().read().cluster().name(),
                 null,
                 "test",
-                QuicEndpoint.PROTOCOL);
+                Protocol.CURRENT);
         QuicEndpoint endpoint = await(QuicEndpoint.open(vertx, Identity.create(), settings));
         opened.add(endpoint);
         return endpoint;

@@ -56,8 +56,8 @@ class ProxyMessageCodecTest {
                         Map.of("think", false),
                         ToolChoice.AUTO,
                         Map.of("type", "object"))),
-                job(new JobMessage.Prompt.Journalled(
-                        new Frame.JournalBegun("a", "{}", "", List.of(1), 3, Sampling.GREEDY, List.of(), true))),
+                job(new JobMessage.Prompt.Journalled(new Frame.JournalBegun(
+                        "a", "{}", "", List.of(1), 3, Sampling.GREEDY, List.of(), true, "NONE", "{}"))),
                 new JobMessage.Embed("id", "query", List.of(new JobMessage.Prompt.Text("text")), true, 5, 2, ""),
                 new JobMessage.FinishGeneration("id"),
                 new JobMessage.PromptTooLong(600, 512),
@@ -103,7 +103,7 @@ class ProxyMessageCodecTest {
     void anEmbeddingKeepsItsUser() {
         var job = new JobMessage.Embed("id", null, List.of(new JobMessage.Prompt.Text("text")), true, 5, 2, "ann");
         assertEquals(
-                new ProxyMessageCodec.Addressed(job, "m", true),
+                new ProxyMessageCodec.Addressed(job, "m"),
                 ProxyMessageCodec.readJob(ProxyMessageCodec.write(job, "m"), "id"));
     }
 }

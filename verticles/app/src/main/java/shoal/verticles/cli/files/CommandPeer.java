@@ -20,6 +20,7 @@ import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.library.LibraryLoading;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.BlockHasher;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.cli.common.Version;
@@ -191,7 +192,7 @@ public final class CommandPeer implements AutoCloseable {
                     "",
                     secret,
                     "shoal " + Version.number(),
-                    QuicEndpoint.PROTOCOL,
+                    Protocol.CURRENT,
                     null,
                     environment.localSecret());
             QuicEndpoint endpoint = BlockingWait.await(QuicEndpoint.open(vertx, identity.join(), said));

@@ -35,8 +35,8 @@ public final class Capacities {
         }
         SwarmCapacity swarm = SwarmCapacity.of(machine.give(SwarmCapacity.order(models)));
         if (!swarm.absent().isEmpty()) {
-            environment.note(
-                    "Not counted, because they are off or have an older Shoal: " + String.join(", ", swarm.absent()));
+            environment.note("Not counted, because they are off or have another version of Shoal: "
+                    + String.join(", ", swarm.absent()));
         }
         return swarm;
     }

@@ -118,7 +118,7 @@ public record GpuOffer(Environment environment, Path store) {
         return true;
     }
 
-    /** Has the running machine try its GPU, and tells the result. One of an earlier version does not know that order. */
+    /** Has the running machine try its GPU, and tells the result.  */
     public void tryNow(MachineStore machine) {
         try (AdminClient orders = machine.orders();
                 var display = new ProgressDisplay(environment)) {

@@ -53,7 +53,7 @@ public final class PsCommand extends ModelsCommand {
         }
     }
 
-    /** A machine that still runs an older Shoal can list its models all the same. */
+    /** The models are worth listing even if the requests cannot be. */
     private JsonNode requests(ModelApiClient swarm) throws InterruptedException {
         try {
             return swarm.requests();

@@ -78,11 +78,13 @@ final class RequestText {
         }
         String silent = ModelsCommand.joined(reply.path("silent"), ", ");
         String older = ModelsCommand.joined(reply.path("older"), ", ");
-        return ErrorLine.printable(((silent.isEmpty()
-                                ? ""
-                                : "No reply from " + silent + ", so requests there may be left out. ")
-                        + (older.isEmpty() ? "" : "Requests at " + older + " may be left out. Upgrade Shoal there."))
-                .strip());
+        return ErrorLine.printable(
+                ((silent.isEmpty() ? "" : "No reply from " + silent + ", so requests there may be left out. ")
+                                + (older.isEmpty()
+                                        ? ""
+                                        : "Requests at " + older
+                                                + " are left out, since another version of Shoal runs there."))
+                        .strip());
     }
 
     static String requests(int count) {

@@ -39,7 +39,7 @@ public final class StopCommand extends ModelsCommand {
                 .isPresent()) {
             throw new IOException(
                     name
-                            + " stays loaded for a machine with an older Shoal, which could not load it again. Update Shoal there.");
+                            + " stays loaded for a coordinator that runs from a profile, which could not load it again. End that first.");
         }
         environment.println(
                 json

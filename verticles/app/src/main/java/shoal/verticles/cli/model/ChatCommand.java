@@ -413,7 +413,7 @@ public final class ChatCommand implements Callable<Integer> {
             var request = new GenerationRequest(
                     ids.stream().mapToInt(Integer::intValue).toArray(),
                     Math.min(limit, room),
-                    chosen.withGrammar(format.limitThinking(
+                    chosen.withThinking(format.thinkingBudget(
                             chosen.grammar(), ids, Continuation.NONE, ToolSignatures.NONE, settings.variables())),
                     List.of(), // The decoder applies them, since it knows the answer from the thoughts.
                     drafter,

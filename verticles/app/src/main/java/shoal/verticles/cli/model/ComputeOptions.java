@@ -111,11 +111,11 @@ final class ComputeOptions {
 
     /** How many positions of a model there is memory for. */
     int mostPositions(LocalModel model) {
-        return memoryOptions.mostPositions(model.header(), model.cacheFormat(), snapshots);
+        return memoryOptions.mostPositions(model.header(), model.cacheType(), snapshots);
     }
 
     boolean hasRoomForSibling(LocalModel model, Gguf sibling) {
-        return memoryOptions.hasRoomForSibling(model.header(), sibling, model.cacheFormat());
+        return memoryOptions.hasRoomForSibling(model.header(), sibling, model.cacheType());
     }
 
     /** Opens a draft model if there is memory for it beside that one, which was opened for so many positions. */
@@ -131,7 +131,7 @@ final class ComputeOptions {
                 maxContext(),
                 (header, _, _) -> {
                     memoryOptions.requireDraftFor(
-                            model.header(), header, Math.min(maxContext(), positions), model.cacheFormat());
+                            model.header(), header, Math.min(maxContext(), positions), model.cacheType());
                     return 0;
                 });
     }

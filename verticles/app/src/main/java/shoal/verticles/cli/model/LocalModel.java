@@ -11,7 +11,7 @@ import shoal.bridge.expert.ExpertCache;
 import shoal.bridge.expert.PagedModel;
 import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -39,7 +39,7 @@ public final class LocalModel implements AutoCloseable {
     /** Looks at a model before it is opened. It throws if it finds something, and may be asked again with another cache. */
     interface Check {
         /** Returns the bytes that paged experts may take, or 0 to map them all. */
-        long expertBytes(Gguf header, Tokenizer tokenizer, CacheFormat cache);
+        long expertBytes(Gguf header, Tokenizer tokenizer, CacheType cache);
     }
 
     private final ModelFile file;
@@ -102,12 +102,12 @@ public final class LocalModel implements AutoCloseable {
                     && Architectures.prefersInt8(header)
                     && (arrival != null || !new MadePrefixes(environment).needF16(header, model.path()))
                     && allowsInt8.test(header);
-            CacheFormat cache = setting.format(Architectures.layout(header), choosesInt8);
+            CacheType cache = setting.format(Architectures.layout(header), choosesInt8);
             long expertBytes = check.expertBytes(header, tokenizer, cache);
             kernels = kernels(kernelName, expertBytes > 0 || setting.needsProcessor(), threads, deviceLayers);
-            if (choosesInt8 && !CacheFormat.allowInt8(kernels)) {
+            if (choosesInt8 && !CacheType.allowInt8(kernels)) {
                 // Only now is it known that a device computes, which keeps the larger cache.
-                cache = CacheFormat.F16;
+                cache = CacheType.F16;
                 expertBytes = check.expertBytes(header, tokenizer, cache);
                 if (expertBytes > 0) {
                     Kernels device = kernels;
@@ -124,7 +124,7 @@ public final class LocalModel implements AutoCloseable {
                 source = new PagedModel(source, experts);
             }
             LocalGenerator generator =
-                    LocalGenerator.open(source, tokenizer, StageSettings.of(kernels, maxContext, cache));
+                    LocalGenerator.open(source, tokenizer, new StageSettings(kernels, maxContext, cache));
             if (experts != null) {
                 environment.note(LocalExperts.plan(experts));
             }
@@ -193,8 +193,8 @@ public final class LocalModel implements AutoCloseable {
         return generator.arithmetic();
     }
 
-    public CacheFormat cacheFormat() {
-        return generator.onlyStage().cacheFormat();
+    public CacheType cacheType() {
+        return generator.onlyStage().cacheType();
     }
 
     /** Null if its experts are not paged. */

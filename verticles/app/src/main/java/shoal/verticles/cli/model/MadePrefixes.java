@@ -83,12 +83,9 @@ final class MadePrefixes {
             if (MachineStore.find(environment, null, MachineStore.OWNER, MachineStore.MEMBER)
                             .orElse(null)
                     instanceof MachineStore machine) {
-                obstacle = machine.book().hasOlderNodes()
-                        ? "a machine runs Shoal 0.5 or earlier"
-                        : machine.isRunning()
-                                ? machine.give(new Order.KvCache(root(model).toHex()))
-                                        .obstacle()
-                                : "";
+                obstacle = machine.isRunning()
+                        ? machine.give(new Order.KvCache(root(model).toHex())).obstacle()
+                        : "";
             }
         } catch (IOException unanswered) {
             obstacle = "Shoal on this machine has not told which it uses";

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.StageMemory;
 import shoal.bridge.model.arch.Architectures;
 import shoal.codec.draft.DraftPolicy;
@@ -49,7 +49,7 @@ public final class MemoryOptions {
      * @return 0 if they are not paged
      * @throws IllegalArgumentException if what was asked is less than a token needs
      */
-    long limitExperts(Gguf header, long asked, long positions, CacheFormat cache) {
+    long limitExperts(Gguf header, long asked, long positions, CacheType cache) {
         ExpertRegistry experts = ExpertRegistry.of(header);
         long limit = asked;
         if (experts.isEmpty() || (asked == 0 && spareBytes(header, positions, cache) >= 0)) {
@@ -75,7 +75,7 @@ public final class MemoryOptions {
      *
      * @throws ProfileException if there is not enough
      */
-    void requireWholeModel(Gguf header, long positions, CacheFormat cache) {
+    void requireWholeModel(Gguf header, long positions, CacheType cache) {
         require("the model needs", need(header, positions, cache));
     }
 
@@ -84,26 +84,26 @@ public final class MemoryOptions {
      *
      * @throws ProfileException if there is not enough
      */
-    void requireDraftFor(Gguf model, Gguf draft, long positions, CacheFormat cache) {
+    void requireDraftFor(Gguf model, Gguf draft, long positions, CacheType cache) {
         require(
                 "the model and its draft need",
                 need(model, positions, cache)
-                        .and(need(draft, Math.min(positions, DraftPolicy.MODEL_WINDOW), CacheFormat.F16)));
+                        .and(need(draft, Math.min(positions, DraftPolicy.MODEL_WINDOW), CacheType.F16)));
         draftBytes = asDraft(draft);
         leastPositions = (int) positions;
     }
 
-    boolean hasRoomForSibling(Gguf model, Gguf sibling, CacheFormat cache) {
+    boolean hasRoomForSibling(Gguf model, Gguf sibling, CacheType cache) {
         return SiblingSize.fits(asDraft(sibling), spareBytes(model, 0, cache));
     }
 
     private long asDraft(Gguf header) {
-        Need need = need(header, DraftPolicy.MODEL_WINDOW, CacheFormat.F16);
+        Need need = need(header, DraftPolicy.MODEL_WINDOW, CacheType.F16);
         return need.weights + need.cache + need.buffers;
     }
 
     /** How many positions there is memory for, in a cache of that type beside the model and its snapshots. */
-    int mostPositions(Gguf header, CacheFormat cache, int snapshots) {
+    int mostPositions(Gguf header, CacheType cache, int snapshots) {
         long perToken = Math.max(1, memory(header, cache).cacheBytesPerToken());
         long left = spareBytes(header, 0, cache)
                 - draftBytes
@@ -112,14 +112,14 @@ public final class MemoryOptions {
     }
 
     /** How many snapshots a context may keep. The optional ones get half of the memory that so many positions leave. */
-    int mostSnapshots(Gguf header, long positions, CacheFormat cache) {
+    int mostSnapshots(Gguf header, long positions, CacheType cache) {
         long optional = spareBytes(header, positions, cache)
                 / 2
                 / Math.max(1, memory(header, cache).snapshotBytes());
         return (int) Math.min(SnapshotPlan.MOST + SnapshotPlan.MOST_DRAFTED, SnapshotPlan.RESERVED + optional);
     }
 
-    private long spareBytes(Gguf header, long positions, CacheFormat cache) {
+    private long spareBytes(Gguf header, long positions, CacheType cache) {
         Need need = need(header, positions, cache);
         return limitBytes() - need.weights - need.cache - need.buffers - PROGRAM_BYTES;
     }
@@ -129,12 +129,12 @@ public final class MemoryOptions {
         return header.architecture() + " " + header.dataEnd();
     }
 
-    private StageMemory memory(Gguf header, CacheFormat cache) {
+    private StageMemory memory(Gguf header, CacheType cache) {
         return Architectures.memory(header, Architectures.config(header).allLayers(), cache)
                 .less(pagedOut.getOrDefault(identity(header), 0L));
     }
 
-    private Need need(Gguf header, long most, CacheFormat cache) {
+    private Need need(Gguf header, long most, CacheType cache) {
         var config = Architectures.config(header);
         StageMemory memory = memory(header, cache);
         long rows = 6L * config.hidden() + 3L * config.heads() * config.headSize() + 3L * config.feedForward();

@@ -15,7 +15,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.bridge.generate.HeaderCheck;
 import shoal.bridge.generate.Perplexity;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -91,7 +91,7 @@ public final class PerplexityCommand implements Callable<Integer> {
                         ? KernelChoice.of(settings).provider().open(settings)
                         : KernelChoice.open(settings).kernels()) {
             HeaderCheck.requireWhole(file.header());
-            memoryOptions.requireWholeModel(file.header(), context, CacheFormat.F32);
+            memoryOptions.requireWholeModel(file.header(), context, CacheType.F32);
             Perplexity.Estimate found = Perplexity.of(
                     file,
                     StageSettings.of(opened),

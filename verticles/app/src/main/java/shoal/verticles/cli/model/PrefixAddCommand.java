@@ -15,7 +15,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.Stage;
 import shoal.bridge.prefix.DamagedPrefixException;
 import shoal.bridge.prefix.PrefixFile;
@@ -91,7 +91,7 @@ final class PrefixAddCommand implements Callable<Integer> {
             Path file = bring(from == null ? prefix.strip() : linkAt(Endpoint.parse(from.strip())), passing);
             PrefixHeader header = header(file);
             try (LocalModel local = computeOptions.open(
-                    found, _ -> header.kind().cache().equals(CacheFormat.INT8.label()), (_, _) -> header.positions())) {
+                    found, _ -> header.kind().cache().equals(CacheType.INT8.label()), (_, _) -> header.positions())) {
                 Stage stage = local.generator().onlyStage();
                 StateKind own = made.kind(local, found.path()).get();
                 requireFits(header, own, stage);

@@ -42,9 +42,9 @@ final class PrefixClearCommand implements Callable<Integer> {
             say("The cached conversations are deleted on ", reply.cleared(), ".");
             say("Not reached: ", reply.pending(), ". Each deletes them as soon as it is back in the swarm.");
             say(
-                    "An earlier Shoal runs on ",
+                    "Another version of Shoal runs on ",
                     reply.older(),
-                    ". To be sure, run there: shoal prefix rm --kept, and shoal restart");
+                    ". Each deletes them once it has this machine's. On the older one, run: shoal upgrade");
             reply.failed().forEach(each -> say("Not deleted on ", List.of(each.machine()), ": " + each.trouble()));
         }
         return reply.failed().isEmpty() ? CommandLine.ExitCode.OK : CommandLine.ExitCode.SOFTWARE;

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import shoal.bridge.generate.PromptSource;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Stage;
 import shoal.codec.base.Endpoint;
@@ -79,7 +79,7 @@ final class PrefixOptions {
             throw new IllegalArgumentException("--prefill-type goes with --prefill-at");
         }
         if (prefillType != null) {
-            CacheFormat.of(prefillType.strip());
+            CacheType.of(prefillType.strip());
         }
     }
 
@@ -125,7 +125,7 @@ final class PrefixOptions {
                 "Long prompts may be sent to " + target.address()
                         + " or a machine of its swarm. That machine can read them, and could falsify what the model makes of them.");
         var asker = new PeerAsker(environment, secretFile != null ? secretFile : target.secretFile());
-        CacheFormat sent = prefillType == null ? model.cacheFormat() : CacheFormat.of(prefillType.strip());
+        CacheType sent = prefillType == null ? model.cacheType() : CacheType.of(prefillType.strip());
         model.generator()
                 .takePromptsFrom(inTurn(
                         shelf,

@@ -279,6 +279,7 @@ public final class SamplingOptions {
                 mirostat == 2 ? new Sampling.Mirostat(mirostatTau, mirostatEta) : null,
                 biases(),
                 constraint == null ? "" : constraint.gbnf(),
+                null,
                 logprobs,
                 seed);
         if (logprobs > 0 && !tellsLogprobs) {

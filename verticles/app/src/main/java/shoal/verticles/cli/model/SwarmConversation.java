@@ -160,7 +160,7 @@ final class SwarmConversation extends Conversation {
         try {
             return describe();
         } catch (IOException unknown) {
-            // An older coordinator has no such route, and any other failure is the request's to report.
+            // The failure is the request's to report.
             return fields.objectNode();
         }
     }

@@ -23,6 +23,7 @@ import shoal.verticles.environment.Environment;
 import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.machine.settings.EnvironmentSettings;
 import shoal.verticles.machine.settings.SettingNames;
+import shoal.verticles.migration.StartOptionsMigration;
 import shoal.verticles.order.Order;
 import shoal.verticles.service.LogReader;
 import shoal.verticles.service.MachineLog;
@@ -86,7 +87,7 @@ final class Background {
         }
     }
 
-    /** The options of the running machine; empty if it runs in a terminal, or is of an earlier version. */
+    /** The options of the running machine; empty if it runs in a terminal. */
     Optional<List<String>> options() throws IOException {
         JsonNode note = startNote();
         return AdminClient.process(machine.path())
@@ -117,12 +118,10 @@ final class Background {
 
     Start lastStart() throws IOException {
         List<String> options = options()
+                .map(StartOptionsMigration::read)
                 .orElseThrow(() -> new IOException(
-                        "this Shoal was not started in the background by this version. End it with shoal down, and start it with: shoal "
-                                + machine.command() + " --background"))
-                .stream()
-                .filter(option -> !option.equals("--implicit")) // Shoal 0.7 has noted this one, which is gone.
-                .toList();
+                        "this Shoal was not started  in the background. End it with shoal down, and start it with: shoal "
+                                + machine.command() + " --background"));
         var directory = new File(startNote().path("directory").asString("")); // An option may have a relative path.
         return new Start(options, isService(options), directory.isDirectory() ? directory : null);
     }

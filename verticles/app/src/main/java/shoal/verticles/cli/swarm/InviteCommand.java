@@ -136,8 +136,7 @@ public final class InviteCommand implements Callable<Integer> {
             requireAlone("--page");
             String address = store.find().give(new Order.Page()).ownPage();
             if (address == null) {
-                throw new IOException(
-                        "this machine has no page, or runs an earlier Shoal. Use shoal invite without --page.");
+                throw new IOException("this machine has no page. Use shoal invite without --page.");
             }
             environment.println(
                     jsonOption.isJson() ? JsonMapper.shared().createObjectNode().put("page", address) : address);
@@ -177,9 +176,6 @@ public final class InviteCommand implements Callable<Integer> {
         MachineStore found = store.find();
         Reply.Invitation answer = found.give(new Order.Invite(
                 Right.valueOf(right.name()), valid.toSeconds(), uses, !withoutStandby, otherHome ? true : null));
-        if (withoutStandby && answer.mayCoordinate() == null) {
-            throw new IOException("the running shoal up is too old for --no-standby. Start it again.");
-        }
         if (install) {
             tellInstall(found, answer);
         } else if (jsonOption.isJson()) {
@@ -223,10 +219,7 @@ public final class InviteCommand implements Callable<Integer> {
                                 .replace('\n', ' '));
         environment.note("");
         environment.println(line);
-        environment.note(
-                offer.powershellHash().isEmpty()
-                        ? "\nThe Shoal that runs here is too old for Windows. Run shoal restart."
-                        : "\nOn Windows, paste this one into PowerShell instead:\n\n" + powershell);
+        environment.note("\nOn Windows, paste this one into PowerShell instead:\n\n" + powershell);
     }
 
     private void list(LocalSwarmRecords book) {

@@ -34,8 +34,8 @@ import shoal.verticles.machine.client.HomeNetwork;
 import shoal.verticles.machine.client.InvitationRedemption;
 import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.membership.RoleStoreMigration;
-import shoal.verticles.models.SwarmSwitchMigration;
+import shoal.verticles.membership.SwarmStore;
+import shoal.verticles.models.SwarmSwitch;
 import shoal.verticles.store.ModelSplitter;
 
 /** Joins a swarm; or, with {@code --out}, puts shards together to the model file that they came from. */
@@ -136,11 +136,11 @@ public final class JoinCommand implements Callable<Integer> {
                     + ". End it with shoal down, or pass --store DIR.");
         }
         MachineOptions.quiet(environment);
-        RoleStoreMigration.migrate(settings.store());
+        new SwarmStore(settings.store()).migrateWithRoles();
         boolean isNew = LocalSwarmRecords.open(settings.store()).isEmpty();
         LocalSwarmRecords book = membership(code, settings);
         if (brings) {
-            new SwarmSwitchMigration(settings.store()).bring(book);
+            new SwarmSwitch(settings.store()).bring(book);
         }
         MachineOptions.enter(environment, settings.store(), book.owner(), isNew);
         if (ending != null) {
@@ -195,7 +195,7 @@ public final class JoinCommand implements Callable<Integer> {
             LocalSwarmRecords book = InvitationRedemption.redeem(
                     environment, given, !noStandby, keepsItsName ? settings.named(before.name()) : settings);
             if (!book.owner().equals(before.owner()) && given.isOf(book.owner())) {
-                new SwarmSwitchMigration(settings.store()).carryOver(book.owner());
+                new SwarmSwitch(settings.store()).carryOver(book.owner());
                 Terminal.printWrapped(
                         environment,
                         "\"" + name + "\" goes on under "

@@ -44,7 +44,7 @@ import shoal.verticles.machine.settings.ProxyPorts;
 import shoal.verticles.machine.settings.SavedSettings;
 import shoal.verticles.machine.settings.SettingNames;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.models.SwarmSwitchMigration;
+import shoal.verticles.models.SwarmSwitch;
 import shoal.verticles.service.MachineLog;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
@@ -243,9 +243,9 @@ final class MachineOptions {
                 this::apply);
     }
 
-    /** As {@link SwarmSwitchMigration#enter}. */
+    /** As {@link SwarmSwitch#enter}. */
     static void enter(Environment environment, Path store, NodeId owner, boolean isNew) throws IOException {
-        var change = new SwarmSwitchMigration(store);
+        var change = new SwarmSwitch(store);
         if (change.enter(owner, isNew)) {
             environment.println(
                     "The models of this machine's last swarm are served no more. They lie in " + change.earlierFiles());

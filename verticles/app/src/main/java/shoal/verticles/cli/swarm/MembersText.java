@@ -52,7 +52,9 @@ final class MembersText {
                 .toList();
         for (Reply.Member member : roster.members()) {
             String role = member.role();
-            String presence = member.online() == null ? "unknown" : member.online() ? "online" : "offline";
+            String presence = member.online() == null
+                    ? "unknown"
+                    : member.mustUpgrade() ? "other version" : member.online() ? "online" : "offline";
             // In a large swarm, a machine that is off may never have told this one what it holds.
             boolean isCopyKnown = !roster.isLarge() || !Boolean.FALSE.equals(member.online());
             rows.add(List.of(
@@ -67,18 +69,13 @@ final class MembersText {
         return rows;
     }
 
-    /** To follow the members; empty if all can follow administrators. */
+    /** To follow the members; empty if all that are on run this machine's version. */
     static String upgrades(Environment environment, Reply.Roster roster) {
-        String names = roster.members().stream()
+        return roster.members().stream()
                 .filter(Reply.Member::mustUpgrade)
-                .map(Reply.Member::name)
-                .collect(Collectors.joining(", "));
-        return names.isEmpty()
-                ? ""
-                : "\n\n"
+                .map(member -> "\n\n"
                         + TerminalSize.now(environment)
-                                .wrap(ErrorLine.printable(
-                                        "Administrators (shoal admin) need Shoal 0.4 or later on every machine. Upgrade and start: "
-                                                + names));
+                                .wrap(ErrorLine.printable(member.name() + ": " + member.versionWarning())))
+                .collect(Collectors.joining());
     }
 }

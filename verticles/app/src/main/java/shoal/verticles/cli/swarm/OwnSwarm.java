@@ -16,7 +16,7 @@ import shoal.verticles.machine.settings.SavedSettings;
 import shoal.verticles.machine.settings.SettingScope;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.models.SwarmSwitchMigration;
+import shoal.verticles.models.SwarmSwitch;
 import shoal.verticles.service.SystemService;
 
 /** The swarm of this machine alone, as {@code shoal run} starts it. It gives way when its user joins another, so that one Shoal runs. */
@@ -37,7 +37,7 @@ record OwnSwarm(Environment environment, MachineStore machine) {
                 .toList();
         boolean brings = !models.isEmpty() && (bring != null ? bring : ask(environment, models, keyboard));
         DownCommand.end(environment, machine);
-        new SwarmSwitchMigration(machine.path()).enter(machine.book().owner(), false);
+        new SwarmSwitch(machine.path()).enter(machine.book().owner(), false);
         if (!brings && !models.isEmpty()) {
             say(
                     environment,
@@ -66,7 +66,7 @@ record OwnSwarm(Environment environment, MachineStore machine) {
             return;
         }
         swarms.migrate();
-        if (new SwarmSwitchMigration(store).hasHistory()) {
+        if (new SwarmSwitch(store).hasHistory()) {
             MachineOptions.enter(
                     environment, store, LocalSwarmRecords.machineKey(store).nodeId(), true);
         }

@@ -224,9 +224,7 @@ public final class PlanCommand implements Callable<Integer> {
         if (plan.has("choices")) {
             ChoiceText.print(plan.path("choices"), out);
         }
-        if (plan.has("memory")) { // An older coordinator does not tell it.
-            out.println(ContextOptions.table(plan.path("memory")));
-        }
+        out.println(ContextOptions.table(plan.path("memory")));
         for (JsonNode node : plan.path("nodes")) {
             String copies = joined(node.path("copies"));
             out.printf(

@@ -18,6 +18,7 @@ import shoal.bridge.kernel.SumOrder;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
 import shoal.bridge.model.StageArithmetic;
+import shoal.bridge.model.sampling.Sampler;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.audit.AuditMessage;
@@ -31,9 +32,11 @@ import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ActivationType;
+import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
+import shoal.verticles.migration.SignedSamplingMigration;
 import shoal.verticles.store.FileHasher;
 
 /** A model file on this machine, with which receipts and evidence are recomputed. */
@@ -65,7 +68,7 @@ final class ProofModel implements AutoCloseable {
                     "the node's kernels add in another order, so another result would prove nothing");
         }
         try (Stage stage = Recomputation.open(file, setup, kernels);
-                var sequence = new Recomputation(stage, setup, evidence.choosing(), this::tokenizer)) {
+                var sequence = new Recomputation(stage, setup, evidence.choosing(), this::sampler)) {
             evidence.rows().forEach(sequence::add);
             if (!sequence.claim().isAbout(evidence.claim().claim())) {
                 throw new MalformedException("its input does not fit these layers");
@@ -168,7 +171,7 @@ final class ProofModel implements AutoCloseable {
     private List<ByteBuffer> run(StageSetup setup, @Nullable Choosing choosing, List<ByteBuffer> input) {
         var output = new ArrayList<ByteBuffer>();
         try (Stage stage = Recomputation.open(file, setup, kernels);
-                var sequence = new Recomputation(stage, setup, choosing, this::tokenizer)) {
+                var sequence = new Recomputation(stage, setup, choosing, this::sampler)) {
             int batchBytes = AuditMessage.MAX_ROWS * sequence.inputRowBytes();
             for (ByteBuffer rows : input) {
                 for (int at = 0; at < rows.limit(); at += batchBytes) {
@@ -194,5 +197,9 @@ final class ProofModel implements AutoCloseable {
     public void close() {
         kernels.close();
         file.close();
+    }
+
+    private Sampler sampler(Sampling signed) {
+        return Sampler.of(SignedSamplingMigration.read(signed), this::tokenizer);
     }
 }

@@ -17,9 +17,8 @@ import shoal.verticles.machine.client.OfflineSync;
 import shoal.verticles.machine.settings.SavedSettings;
 import shoal.verticles.machine.settings.SettingScope;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.membership.RoleStoreMigration;
 import shoal.verticles.membership.SwarmStore;
-import shoal.verticles.models.SwarmSwitchMigration;
+import shoal.verticles.models.SwarmSwitch;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
 import shoal.verticles.service.SystemService;
@@ -35,7 +34,7 @@ record Successor(Environment environment, MachineStore member) {
                     "a service starts this machine as a member. Run shoal service uninstall, found the successor, and then install it again.");
         }
         DownCommand.end(environment, member);
-        RoleStoreMigration.migrate(member.path());
+        new SwarmStore(member.path()).migrateWithRoles();
         LocalSwarmRecords old = LocalSwarmRecords.open(member.path()).orElseThrow();
         List<Member> heard = OfflineSync.ofAll(environment, old);
         for (Member other : heard) {
@@ -54,7 +53,7 @@ record Successor(Environment environment, MachineStore member) {
                 .filter(entry -> entry.files() != null)
                 .toList();
 
-        new SwarmSwitchMigration(member.path()).carryOver(old.machine());
+        new SwarmSwitch(member.path()).carryOver(old.machine());
         LocalSwarmRecords founded = new SwarmStore(member.path())
                 .foundSuccessor(charter.withoutModels().withAddresses(List.of()));
         say(

@@ -38,7 +38,6 @@ import shoal.verticles.machine.settings.MachineSettings;
 import shoal.verticles.machine.settings.TemplateFile;
 import shoal.verticles.membership.Administrator;
 import shoal.verticles.membership.LocalSwarmRecords;
-import shoal.verticles.membership.RoleStoreMigration;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.Reply;
@@ -179,7 +178,7 @@ public final class UpCommand implements Callable<Integer> {
             settings = access.isGranted() ? chosen.inPublic() : chosen;
             MachineOptions.quiet(environment);
 
-            RoleStoreMigration.migrate(settings.store());
+            new SwarmStore(settings.store()).migrateWithRoles();
             Charter charter = charter(settings, seeds, models.presets(), named, earlier);
             book = before.isPresent()
                     ? LocalSwarmRecords.open(settings.store()).orElseThrow()

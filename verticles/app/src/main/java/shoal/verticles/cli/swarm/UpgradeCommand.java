@@ -68,7 +68,7 @@ public final class UpgradeCommand implements Callable<Integer> {
                                 machine.book().administrators().stream()
                                                 .allMatch(machine.book().machine()::equals)
                                         ? "this machine is the only administrator, and the others upgrade from it. Install a newer package here, and run shoal restart."
-                                        : "no administrator offers Shoal: their machines are off, or run an earlier version. Switch one on, and try again."));
+                                        : "no administrator offers Shoal: their machines are off. Switch one on, and try again."));
         Reply.Program program = newest.getValue();
         Path jar = OwnProgram.newestJar(environment).orElse(ProgramFiles.ownJar());
         if (!Installation.isNewer(program, jar) && !Installation.bringsKernels(program, jar)) {

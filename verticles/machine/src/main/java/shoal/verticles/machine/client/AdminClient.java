@@ -15,6 +15,7 @@ import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
+import shoal.verticles.peer.OtherVersionException;
 import shoal.verticles.peer.PeerRefusedException;
 import shoal.verticles.quic.QuicEndpoint;
 import shoal.verticles.service.PidFile;
@@ -61,7 +62,7 @@ public final class AdminClient implements AutoCloseable {
 
     public <R extends Reply> R give(Order<R> order, Duration timeout) throws IOException {
         try {
-            Frame answer = BlockingWait.await(endpoint.connect(target)
+            Frame answer = BlockingWait.await(OtherVersionException.ofAnyVersion(endpoint.connect(target))
                     .compose(peer -> peer.ask(StreamKind.MEMBERS, OrderCodec.frame(order), timeout)));
             return OrderCodec.readReply(order, answer);
         } catch (PeerRefusedException refused) {

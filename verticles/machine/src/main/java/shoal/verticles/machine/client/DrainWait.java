@@ -47,7 +47,7 @@ public final class DrainWait {
                 lines.accept(answers(cut) + " did not finish here.");
             }
         } catch (IOException | RuntimeException unheard) {
-            lines.accept("Not waiting for answers: this Shoal still starts, hangs, or is older than 0.6.");
+            lines.accept("Not waiting for answers: this Shoal still starts, or hangs.");
         }
     }
 

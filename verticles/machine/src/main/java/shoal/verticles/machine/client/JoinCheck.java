@@ -10,9 +10,10 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.environment.Environment;
@@ -66,7 +67,7 @@ public final class JoinCheck {
                 profile.cluster().name(),
                 secret,
                 software,
-                QuicEndpoint.PROTOCOL,
+                Protocol.CURRENT,
                 null,
                 environment.localSecret());
         QuicEndpoint endpoint =
@@ -82,7 +83,7 @@ public final class JoinCheck {
                             + welcome.observed().host(),
                     null,
                     false));
-            if (peer.has(Feature.COMMANDS) && !new OwnAddresses(profile).joinsBus(welcome)) {
+            if (peer.info().takes(StreamKind.COMMAND) && !new OwnAddresses(profile).joinsBus(welcome)) {
                 findings.add(new Finding("commands", "they travel by QUIC, so no TCP port is needed", null, false));
                 return;
             }
@@ -108,7 +109,7 @@ public final class JoinCheck {
         try (var listener = new ServerSocket(port, 1, own.bind())) {
             var address = new Endpoint(OwnAddresses.text(own.told()), listener.getLocalPort());
             Frame.DialedBack answer = BusReach.askToDial(peer, address).await();
-            boolean needed = !peer.has(Feature.COMMANDS); // else the two turn to QUIC
+            boolean needed = !peer.info().takes(StreamKind.COMMAND); // else the two turn to QUIC
             report("event bus, in", address, "the bootstrap", answer.failure(), BusReach.remedy("here"), needed);
             dialOut("event bus, out", answer.bus(), BusReach.remedy("there"), needed);
         } catch (IOException taken) {
@@ -117,11 +118,11 @@ public final class JoinCheck {
                     "TCP port " + port + ": " + taken.getMessage(),
                     "End the process that has it, or choose another cluster.busPort.",
                     true));
-        } catch (PeerRefusedException older) {
+        } catch (PeerRefusedException refused) {
             findings.add(new Finding(
                     "event bus, in",
                     "not tried, because the bootstrap does not dial back",
-                    "Run this version of Shoal there.",
+                    "Name a rendezvous that has its event bus.",
                     false));
         }
     }

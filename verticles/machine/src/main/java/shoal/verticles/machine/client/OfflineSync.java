@@ -18,7 +18,6 @@ import shoal.codec.member.Member;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;
-import shoal.verticles.membership.LegacyRecordMessages;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.RecordExchange;
 import shoal.verticles.quic.QuicEndpoint;
@@ -57,14 +56,12 @@ public final class OfflineSync {
             InvitationRedemption.awaitRelays(endpoint, book.roster().charter().relays());
             Context context = vertx.getOrCreateContext();
             var exchange = new RecordExchange(context, book);
-            var older = new LegacyRecordMessages(context, book);
             var heard = new LinkedHashMap<NodeId, Future<Boolean>>();
             machines.forEach((id, addresses) -> heard.put(
                     id,
                     (addresses.isEmpty() ? endpoint.connect(id) : endpoint.connect(new Contact(id, addresses)))
                             .timeout(PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
-                            .compose(peer -> exchange.with(peer)
-                                    .compose(_ -> older.askModels(peer).otherwiseEmpty()))
+                            .compose(exchange::with)
                             .map(true)
                             .otherwise(false)));
             heard.values().removeIf(answer -> !BlockingWait.await(answer));

@@ -51,7 +51,7 @@ public final class RecordReplies {
                 member.id().equals(book.machine())
                         ? software.replaceFirst("^shoal ", "")
                         : book.versions().of(member.id()),
-                book.toUpgrade().contains(member),
+                book.versions().runsOther(member.id()),
                 isOwner ? "owner" : right,
                 isOn,
                 link == null ? null : link.way().toString(),

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.config.Profile;
 import shoal.verticles.environment.Environment;
@@ -53,15 +54,7 @@ public final class RouterCheck {
     private static QuicEndpoint.Settings settings(
             Environment environment, @Nullable Endpoint bind, @Nullable ClusterSecret secret, String software) {
         return new QuicEndpoint.Settings(
-                bind,
-                List.of(),
-                Role.CLIENT,
-                "",
-                secret,
-                software,
-                QuicEndpoint.PROTOCOL,
-                null,
-                environment.localSecret());
+                bind, List.of(), Role.CLIENT, "", secret, software, Protocol.CURRENT, null, environment.localSecret());
     }
 
     static List<Finding> findings(Endpoint relay, NatProbeResult facts) {

@@ -10,8 +10,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -103,7 +103,7 @@ public final class OwnAddresses {
         if (!profile.cluster().eventBus()) {
             return false;
         }
-        if (welcome == null || !welcome.introduction().has(Feature.COMMANDS)) {
+        if (welcome == null || !welcome.introduction().info().takes(StreamKind.COMMAND)) {
             return true;
         }
         boolean isArranged =

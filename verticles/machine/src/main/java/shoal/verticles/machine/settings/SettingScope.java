@@ -74,7 +74,7 @@ public enum SettingScope {
                 .collect(Collectors.toMap(key -> key, key -> owners.value(key).toString()));
     }
 
-    /** The profile with a charter's keys. The owner may run a newer Shoal, so what this one does not know is passed over. */
+    /** The profile with a charter's keys. A newer Shoal may have signed it, so what this one does not know is passed over. */
     public static Profile apply(Charter charter, Profile own) {
         Profile profile = own;
         for (Map.Entry<String, String> each : charter.settings().entrySet()) {

@@ -9,6 +9,7 @@ import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,7 +18,10 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Introduction;
+import shoal.codec.wire.PeerInfo;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
+import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;
@@ -115,15 +119,15 @@ class OwnAddressesTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            quic.port=0                | 198.51.100.1 | 203.0.113.9 | commands | false
-            quic.port=0                | 198.51.100.1 | 203.0.113.9 | older    | true
-            quic.port=0                | 10.8.0.1     | 203.0.113.9 | commands | true
-            quic.advertise=203.0.113.9 | 198.51.100.1 | 203.0.113.9 | commands | true
-            quic.port=0                | 198.51.100.1 | 192.168.1.2 | commands | true
-            quic.port=0                |              | 192.168.1.2 | commands | false
-            cluster.eventBus=false     | 198.51.100.1 | 192.168.1.2 | commands | false
+            quic.port=0                | 198.51.100.1 | 203.0.113.9 | true  | false
+            quic.port=0                | 198.51.100.1 | 203.0.113.9 | false | true
+            quic.port=0                | 10.8.0.1     | 203.0.113.9 | true  | true
+            quic.advertise=203.0.113.9 | 198.51.100.1 | 203.0.113.9 | true  | true
+            quic.port=0                | 198.51.100.1 | 192.168.1.2 | true  | true
+            quic.port=0                |              | 192.168.1.2 | true  | false
+            cluster.eventBus=false     | 198.51.100.1 | 192.168.1.2 | true  | false
             """)
-    void theBusIsJoinedOnlyWhereItCanWork(String key, String bus, String seen, String feature, boolean joins)
+    void theBusIsJoinedOnlyWhereItCanWork(String key, String bus, String seen, boolean takesCommands, boolean joins)
             throws IOException {
         Profile profile = new ProfileReader()
                 .set("cluster.secretFile=s")
@@ -138,7 +142,11 @@ class OwnAddressesTest {
                 new Endpoint(seen, 1),
                 bus == null ? List.of() : List.of(new Endpoint(bus, 1)),
                 Hash256.ZERO,
-                new Introduction(List.of(feature), ByteBuffer.allocate(0)));
+                new Introduction(
+                        false,
+                        ByteBuffer.allocate(0),
+                        new PeerInfo(
+                                takesCommands ? Set.of(StreamKind.COMMAND) : Set.of(), Right.GUEST, false, false)));
         assertEquals(joins, new OwnAddresses(profile, MACHINE).joinsBus(welcome));
     }
 

@@ -2,7 +2,6 @@ package shoal.verticles.coordinator.audits;
 
 import io.vertx.core.Future;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.AuditCodec;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.SignedClaim;
@@ -13,7 +12,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.serving.Engine;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 import shoal.verticles.peer.PeerConnection;
@@ -33,17 +31,8 @@ record AuditCalls(PeerNetwork endpoint, CoordinatorDriver driver) {
     /** The tokens of the largest micro-batch. */
     private static final int CHUNK = 256;
 
-    /** Completes with null for a node that is too old to be asked. */
-    <T extends AuditMessage> Future<@Nullable T> askIfAble(Contact node, AuditMessage question, Class<T> answer) {
-        return endpoint.connect(node)
-                .compose(peer -> peer.has(Feature.AUDIT) ? ask(peer, question, answer) : Future.succeededFuture());
-    }
-
     <T extends AuditMessage> Future<T> ask(Contact node, AuditMessage question, Class<T> answer) {
-        return endpoint.connect(node)
-                .compose(peer -> peer.has(Feature.AUDIT)
-                        ? ask(peer, question, answer)
-                        : Future.failedFuture("node " + node.id().toShortHex() + " is too old for audits"));
+        return endpoint.connect(node).compose(peer -> ask(peer, question, answer));
     }
 
     <T extends AuditMessage> Future<T> ask(PeerConnection peer, AuditMessage question, Class<T> answer) {

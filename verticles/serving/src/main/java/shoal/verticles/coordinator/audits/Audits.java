@@ -228,7 +228,7 @@ public final class Audits {
         List<Future<?>> asked = pipeline.hops().stream()
                 .map(Pipeline.Hop::node)
                 .distinct()
-                .<Future<?>>map(node -> calls.askIfAble(node, message, AuditMessage.Noted.class))
+                .<Future<?>>map(node -> calls.ask(node, message, AuditMessage.Noted.class))
                 .toList();
         return Future.join(asked).otherwiseEmpty();
     }
@@ -342,14 +342,13 @@ public final class Audits {
                 .ifPresent(node -> listener.doubted(node, why));
     }
 
-    void unauditable(Pipeline.Hop hop, boolean isOld) {
+    void unauditable(Pipeline.Hop hop) {
         toldUnauditable.retainAll(members.ids());
         if (isOn() && toldUnauditable.add(hop.node().id())) {
             LOG.warn(
-                    "layers {} on node {} are not audited: {}",
+                    "layers {} on node {} are not audited: its kernels add in an order of their own",
                     hop.shard().layers(),
-                    hop.node().id().toShortHex(),
-                    isOld ? "Shoal is too old there, update it" : "its kernels add in an order of their own");
+                    hop.node().id().toShortHex());
         }
     }
 

@@ -22,7 +22,6 @@ import shoal.codec.audit.Evidence;
 import shoal.codec.audit.Verdict;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
@@ -200,7 +199,10 @@ public final class BanList {
         endpoint.connected().onSuccess(peers -> {
             for (PeerConnection peer : peers) {
                 boolean cares = !own.verdicts().isEmpty() || peer.is(Role.COORDINATOR);
-                if (cares && peer.has(Feature.AUDIT) && peer.right().includes(Right.COMPUTE) && told.add(peer)) {
+                if (cares
+                        && (peer.is(Role.NODE) || peer.is(Role.COORDINATOR))
+                        && peer.right().includes(Right.COMPUTE)
+                        && told.add(peer)) {
                     calls.ask(peer, own, AuditMessage.Noted.class).onFailure(_ -> told.remove(peer));
                 }
             }

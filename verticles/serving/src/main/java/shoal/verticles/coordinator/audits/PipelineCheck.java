@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.Recomputation;
 import shoal.codec.audit.AuditMessage;
 import shoal.codec.audit.Choosing;
@@ -54,13 +53,13 @@ final class PipelineCheck {
         List<Integer> known = wish.tokens();
         boolean endToken = wish.checkpoint().endToken(); // Only the last stage knows which.
         int length = known.size() - (endToken ? 0 : 1);
-        List<Future<@Nullable SignedClaim>> asked = IntStream.range(0, stages.size())
+        List<Future<SignedClaim>> asked = IntStream.range(0, stages.size())
                 .mapToObj(stage -> claim(stage, length))
                 .toList();
         return Future.join(asked)
                 .transform(_ -> {
-                    var claims = new ArrayList<@Nullable SignedClaim>();
-                    for (Future<@Nullable SignedClaim> claim : asked) {
+                    var claims = new ArrayList<SignedClaim>();
+                    for (Future<SignedClaim> claim : asked) {
                         if (claim.failed()) {
                             return Future.<CheckOutcome>succeededFuture(new CheckOutcome.Unclear(
                                     String.valueOf(claim.cause().getMessage()), nodes(claims.size(), -1)));
@@ -74,17 +73,11 @@ final class PipelineCheck {
                         failure instanceof StageAudit.WithheldException withheld ? List.of(withheld.node) : List.of()));
     }
 
-    private Future<@Nullable SignedClaim> claim(int stage, int length) {
+    private Future<SignedClaim> claim(int stage, int length) {
         Pipeline.Hop hop = pipeline.hops().get(stage);
         return audits.calls()
-                .askIfAble(
-                        hop.node(),
-                        new AuditMessage.AskClaim(number, stage, session, length),
-                        AuditMessage.Claimed.class)
+                .ask(hop.node(), new AuditMessage.AskClaim(number, stage, session, length), AuditMessage.Claimed.class)
                 .compose(reply -> {
-                    if (reply == null) {
-                        return Future.succeededFuture();
-                    }
                     Claim claim = reply.claim().claim();
                     StageSetup setup = claim.setup();
                     Claim.Choice choice = claim.choice();
@@ -110,14 +103,13 @@ final class PipelineCheck {
     }
 
     /** The scheduler does not tell which end token came, so it is the one that fits the last stage's claim, if any does. */
-    private List<Integer> withEndToken(List<Integer> known, @Nullable SignedClaim last) {
-        Claim.Choice choice = last == null ? null : last.claim().choice();
+    private List<Integer> withEndToken(List<Integer> known, SignedClaim last) {
+        Claim.Choice choice = last.claim().choice();
         var tokens = new ArrayList<>(known);
         tokens.add(0);
         for (int end : model.tokenizer().endOfGeneration()) {
             tokens.set(known.size(), end);
-            if (last != null
-                    && choice != null
+            if (choice != null
                     && last.claim()
                             .output()
                             .equals(HashChain.ofTokens(tokens.subList(choice.first(), tokens.size())))) {
@@ -127,9 +119,8 @@ final class PipelineCheck {
         return tokens;
     }
 
-    private Future<CheckOutcome> compare(List<@Nullable SignedClaim> claims, List<Integer> tokens) {
-        var bare = new ArrayList<@Nullable Claim>();
-        claims.forEach(signed -> bare.add(signed == null ? null : signed.claim()));
+    private Future<CheckOutcome> compare(List<SignedClaim> claims, List<Integer> tokens) {
+        List<Claim> bare = claims.stream().map(SignedClaim::claim).toList();
         Contradiction found = Contradiction.among(bare, answer.sampling(), answer.promptSize(), tokens);
         if (found != null) {
             return Future.succeededFuture(new CheckOutcome.Spoiled(found.what(), nodes(found.before(), found.after())));
@@ -141,8 +132,8 @@ final class PipelineCheck {
         for (int index = 0; index < stages.size(); index++) {
             int stage = index;
             Claim claim = bare.get(stage);
-            if (claim == null || !Recomputation.canRepeat(claim.setup())) {
-                audits.unauditable(pipeline.hops().get(stage), claim == null);
+            if (!Recomputation.canRepeat(claim.setup())) {
+                audits.unauditable(pipeline.hops().get(stage));
                 continue;
             }
             StageAudit audit = stages.get(stage);
@@ -188,12 +179,12 @@ final class PipelineCheck {
      * that they belong to one image, and their result then depends on how they were batched. An earlier stage could frame a later
      * one with such rows, so there the earlier stages are judged first.
      */
-    private Future<CheckOutcome> settle(List<@Nullable SignedClaim> claims, int stage, SignedClaim auditors) {
+    private Future<CheckOutcome> settle(List<SignedClaim> claims, int stage, SignedClaim auditors) {
         Future<Boolean> found = Future.succeededFuture(false);
         for (int index = model.layout().pictureWidth() > 0 ? 0 : stage; index <= stage; index++) {
             SignedClaim signed = claims.get(index);
             StageAudit audit = stages.get(index);
-            if (signed != null && Recomputation.canRepeat(signed.claim().setup())) {
+            if (Recomputation.canRepeat(signed.claim().setup())) {
                 Claim.Choice choice = signed.claim().choice();
                 Choosing choosing = choice == null ? null : answer.choosingFrom(choice.first());
                 found = found.compose(lied -> lied ? Future.succeededFuture(true) : audit.judge(signed, choosing));
@@ -210,8 +201,8 @@ final class PipelineCheck {
                         nodes(stage, -1)));
     }
 
-    private List<@Nullable SignedClaim> confirmations() {
-        var all = new ArrayList<@Nullable SignedClaim>();
+    private List<SignedClaim> confirmations() {
+        var all = new ArrayList<SignedClaim>();
         stages.forEach(stage -> all.add(stage.confirmation()));
         return all;
     }

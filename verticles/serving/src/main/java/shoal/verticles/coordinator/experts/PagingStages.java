@@ -17,7 +17,6 @@ import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
 import shoal.codec.serving.Engine;
 import shoal.codec.serving.Pipeline;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
@@ -104,9 +103,6 @@ public final class PagingStages {
 
     private void send(Pipeline through, int stage, List<ExpertId> experts, long finished) {
         long engine = Objects.requireNonNull(last).pipeline();
-        streams.offer(
-                through.node(stage),
-                Feature.PAGING,
-                new Frame.ExpertWish(engine, through.epoch(), stage, experts, finished));
+        streams.offer(through.node(stage), new Frame.ExpertWish(engine, through.epoch(), stage, experts, finished));
     }
 }

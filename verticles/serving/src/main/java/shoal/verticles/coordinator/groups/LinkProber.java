@@ -18,7 +18,6 @@ import shoal.codec.group.Distances;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.group.LinkRates;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
@@ -97,10 +96,9 @@ final class LinkProber {
             return Future.succeededFuture();
         }
         return endpoint.connect(from.contact())
-                .compose(peer -> peer.has(Feature.GROUP_RATES)
-                        ? peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Gauge(to.contact())), ANSWER)
-                                .map(GroupCodec::read)
-                        : Future.<GroupMessage>succeededFuture(GroupMessage.Rate.UNKNOWN))
+                .compose(peer -> peer.ask(
+                                StreamKind.GROUP, GroupCodec.write(new GroupMessage.Gauge(to.contact())), ANSWER)
+                        .map(GroupCodec::read))
                 .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(answer -> answer instanceof GroupMessage.Rate found
                         ? Future.succeededFuture(found)

@@ -27,9 +27,7 @@ import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.group.Serves;
 import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;
@@ -265,20 +263,7 @@ public final class TensorParallelController {
         List<Assignment> all =
                 Stream.concat(groups.stream(), orders.others(this, node.id())).toList();
         return endpoint.connect(node)
-                .compose(peer -> {
-                    if (!peer.has(Feature.GROUPS)) {
-                        return Future.failedFuture("it is too old");
-                    }
-                    boolean current = peer.has(Feature.GROUP_RATES);
-                    choice.met(node.id(), current);
-                    // An older node is only a helper in a group for some steps, and need not know which.
-                    List<Assignment> told = current
-                            ? all
-                            : all.stream()
-                                    .map(group -> group.serving(Serves.ALL))
-                                    .toList();
-                    return peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Orders(told)), ANSWER);
-                })
+                .compose(peer -> peer.ask(StreamKind.GROUP, GroupCodec.write(new GroupMessage.Orders(all)), ANSWER))
                 .timeout(ANSWER.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(frame -> GroupCodec.read(frame) instanceof GroupMessage.Report report
                                 && report.groups().size() == all.size()

@@ -49,7 +49,6 @@ record TensorParallelPlanInputs(
      * @param busy why nodes have no time for groups
      * @param paces as {@link shoal.codec.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
-     * @param older nodes that would compute every step together, whatever they are told
      * @param speeds as {@link shoal.codec.pipeline.NodeSpeeds#lone}
      * @param promptSpeedup as {@link shoal.codec.pipeline.NodeSpeeds#promptSpeedup}
      */
@@ -57,7 +56,6 @@ record TensorParallelPlanInputs(
             Map<NodeId, String> busy,
             Map<NodeId, Double> paces,
             Map<LayerRange, Integer> exchanges,
-            Set<NodeId> older,
             Map<NodeId, LikeSpeeds.Settled> speeds,
             double promptSpeedup) {}
 
@@ -166,8 +164,6 @@ record TensorParallelPlanInputs(
             return unfit(node);
         } else if (!report.leads()) {
             return "its layers run on a device";
-        } else if (!isForced() && lessons.older().contains(node.node())) {
-            return "its version cannot keep a group to the steps that it speeds up; update it";
         } else if (model.isMixture()
                 && (bytes > PlacementService.memoryFor(model, node)
                         || paging != null && paging.limitBytes() > 0

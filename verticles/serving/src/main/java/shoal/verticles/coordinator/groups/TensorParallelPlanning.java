@@ -50,7 +50,6 @@ public final class TensorParallelPlanning {
     private final BooleanSupplier answering;
     private final Function<NodeId, String> occupation;
     private final GroupExperience experience = new GroupExperience();
-    private final Set<NodeId> older = new HashSet<>();
 
     /** As measured before the running groups were formed, since their times are not their leaders' own. */
     private double promptSpeedup = NodeSpeeds.ASSUMED_PROMPT_SPEEDUP;
@@ -91,16 +90,6 @@ public final class TensorParallelPlanning {
         this.experts = experts;
         this.placing = placing;
         surveys = new LinkProber(endpoint, members, links);
-    }
-
-    /** A node is given its orders. @param current whether it has {@link shoal.codec.wire.Feature#GROUP_RATES} */
-    void met(NodeId node, boolean current) {
-        older.retainAll(members.ids());
-        if (current) {
-            older.remove(node);
-        } else {
-            older.add(node);
-        }
     }
 
     private boolean isForced() {
@@ -263,12 +252,7 @@ public final class TensorParallelPlanning {
                 nodes,
                 reports,
                 new TensorParallelPlanInputs.Lessons(
-                        busy,
-                        paces,
-                        experience.exchanges(),
-                        Set.copyOf(older),
-                        placing.speeds(layout.model(), nodes),
-                        promptSpeedup));
+                        busy, paces, experience.exchanges(), placing.speeds(layout.model(), nodes), promptSpeedup));
     }
 
     /** For each stage the group that runs it now, or its node alone. */

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.generate.LocalGenerator;
 import shoal.bridge.generate.ModelDrafter;
 import shoal.bridge.generate.Siblings;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
@@ -54,8 +55,7 @@ public final class DraftModel implements AutoCloseable {
 
     /** Its weights and all its contexts. */
     static long memoryBytes(Gguf header, Profile.Compute compute) {
-        return Siblings.memoryBytes(
-                header, CacheSetting.of(compute.cache()).withoutChoice().type(), Scheduler.MOST_GUESSED_SEQUENCES);
+        return Siblings.memoryBytes(header, cacheType(compute), Scheduler.MOST_GUESSED_SEQUENCES);
     }
 
     long memoryBytes() {
@@ -87,11 +87,7 @@ public final class DraftModel implements AutoCloseable {
             opened.push(kernels::close);
 
             LocalGenerator generator = LocalGenerator.open(
-                    file,
-                    new StageSettings(
-                            kernels,
-                            2 * DraftPolicy.MODEL_WINDOW,
-                            CacheSetting.of(compute.cache()).withoutChoice().type()));
+                    file, new StageSettings(kernels, 2 * DraftPolicy.MODEL_WINDOW, cacheType(compute)));
             opened.push(generator::close);
             try (var first = new ModelDrafter(generator, vocabulary, Sampling.GREEDY)) {
                 // Page faults and class loading would pass for its cost.
@@ -144,5 +140,11 @@ public final class DraftModel implements AutoCloseable {
         generator.close();
         kernels.close();
         file.close();
+    }
+
+    /** The heads of a draft model may not fit int8. */
+    private static CacheType cacheType(Profile.Compute compute) {
+        CacheType named = CacheSetting.of(compute.cache()).withoutChoice();
+        return named == CacheType.INT8 ? CacheType.F16 : named;
     }
 }

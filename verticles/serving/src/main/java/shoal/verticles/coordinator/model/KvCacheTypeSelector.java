@@ -1,19 +1,14 @@
 package shoal.verticles.coordinator.model;
 
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.bridge.model.CacheSetting;
 import shoal.bridge.model.ModelLayout;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.CutCosts;
 
@@ -25,42 +20,25 @@ import shoal.codec.pipeline.CutCosts;
  */
 public final class KvCacheTypeSelector {
     private final CacheSetting setting;
-    private final BooleanSupplier hasOlderMembers;
-    private final Map<NodeId, List<String>> abilities = new HashMap<>();
-    private final Set<NodeId> olderCoordinators = new HashSet<>();
+    private final Map<NodeId, Result.KvCacheOffer> offers = new HashMap<>();
     private volatile boolean isInt8;
 
-    /** @param hasOlderMembers whether a member that computes ran 0.5 or earlier when it was last met */
-    public KvCacheTypeSelector(String setting, BooleanSupplier hasOlderMembers) {
+    public KvCacheTypeSelector(String setting) {
         this.setting = CacheSetting.of(setting);
-        this.hasOlderMembers = hasOlderMembers;
     }
 
     /** Returns whether that is news. */
     public boolean heard(Result.Capabilities node) {
-        return !node.architectures().equals(abilities.put(node.node(), node.architectures()));
-    }
-
-    /** An older coordinator asks for no int8, so an answer that it took over would change its bits. */
-    public void metCoordinator(NodeId id, boolean isOlder) {
-        if (isOlder) {
-            olderCoordinators.add(id);
-        } else {
-            olderCoordinators.remove(id);
-        }
+        return !node.cache().equals(offers.put(node.node(), node.cache()));
     }
 
     /** Why the machines keep this model from int8; empty if they do not. */
     public String obstacle(Hash256 model) {
-        if (hasOlderMembers.getAsBoolean() || !olderCoordinators.isEmpty()) {
-            return "a machine runs Shoal 0.5 or earlier";
-        }
-        String prefixes = Abilities.f16Prefixes(model);
-        for (var node : abilities.entrySet()) {
-            if (!node.getValue().contains(Abilities.INT8_CACHE)) {
-                return "node " + node.getKey().toShortHex() + " has a GPU, another compute.cache or an earlier Shoal";
+        for (var node : offers.entrySet()) {
+            if (!node.getValue().keepsInt8()) {
+                return "node " + node.getKey().toShortHex() + " has a GPU or another compute.cache";
             }
-            if (node.getValue().contains(prefixes)) {
+            if (node.getValue().f16Prefixes().contains(model)) {
                 return "node " + node.getKey().toShortHex()
                         + " has prefixes that were saved with f16. shoal prefix clear and shoal prefix rm delete them";
             }
@@ -73,7 +51,7 @@ public final class KvCacheTypeSelector {
         return setting.format(
                         model.layout(),
                         model.embedder() == null && CacheSetting.prefersInt8(model.kind(), model.layout()))
-                == CacheFormat.INT8;
+                == CacheType.INT8;
     }
 
     /** Chooses anew by what was heard, and returns whether that is a change. */
@@ -92,14 +70,14 @@ public final class KvCacheTypeSelector {
 
     /** Whether layers must not move to this node before the next {@link #review}, since running answers would change their bits. */
     public boolean mustWait(Result.Capabilities node) {
-        return isInt8 && setting.named() == null && !node.architectures().contains(Abilities.INT8_CACHE);
+        return isInt8 && setting.named() == null && !node.cache().keepsInt8();
     }
 
     public boolean isInt8() {
         return isInt8;
     }
 
-    public CacheFormat format(ServedModel model) {
+    public CacheType format(ServedModel model) {
         return setting.format(model.layout(), isInt8);
     }
 

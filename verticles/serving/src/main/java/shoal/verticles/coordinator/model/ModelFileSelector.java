@@ -79,8 +79,6 @@ public final class ModelFileSelector {
                 return missing.isEmpty()
                         ? "the bootstrap does not seed the parts of " + joined
                                 + " as one model yet; its log tells whether it is still hashing them."
-                                + " With an older Shoal there, run: shoal split " + part.name()
-                                + " --out SEED_DIRECTORY."
                         : "the bootstrap lacks " + missing.getFirst()
                                 + (missing.size() > 1 ? " and " + (missing.size() - 1) + " more" : "")
                                 + ". Put the whole set into one folder of its seed directory.";

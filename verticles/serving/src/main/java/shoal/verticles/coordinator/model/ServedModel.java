@@ -33,7 +33,9 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
+import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertRegistry;
+import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.LayerWeights;
@@ -57,6 +59,7 @@ import shoal.verticles.bus.JobMessage;
 /**
  * The model that a coordinator serves, as its vocabulary file tells, or the header of one that is not split.
  *
+ * @param experts empty for a dense model, and for a split one, whose tensors a coordinator does not know
  * @param chat null if the model has no chat template that can be read
  * @param gaps null if the model cannot fill in the middle
  * @param embedder null if the model generates text
@@ -68,7 +71,7 @@ public record ServedModel(
         ModelManifest manifest,
         ModelConfig config,
         ModelLayout layout,
-        RequiredNodeFeatures needs,
+        ExpertRegistry experts,
         Tokenizer tokenizer,
         @Nullable ChatFormat chat,
         @Nullable FillInTheMiddle gaps,
@@ -105,7 +108,7 @@ public record ServedModel(
                     VocabularyFile.manifest(vocabulary.header()),
                     Architectures.config(vocabulary.header()),
                     Architectures.layout(vocabulary.header()),
-                    RequiredNodeFeatures.of(vocabulary.header(), Overlays.NONE),
+                    ExpertRegistry.of(vocabulary.header()),
                     tokenizer,
                     chat(vocabulary.header(), tokenizer, preset),
                     FillInTheMiddle.of(vocabulary.header(), tokenizer),
@@ -176,7 +179,7 @@ public record ServedModel(
                     origin.manifest(plan),
                     config,
                     Architectures.layout(header),
-                    RequiredNodeFeatures.of(header, overlays),
+                    ExpertRegistry.of(header),
                     tokenizer,
                     chat(header, tokenizer, preset),
                     FillInTheMiddle.of(header, tokenizer),
@@ -212,7 +215,7 @@ public record ServedModel(
                     manifest,
                     config,
                     layout,
-                    needs,
+                    experts,
                     tokenizer,
                     chat(whole.header, tokenizer, preset),
                     gaps,
@@ -232,7 +235,7 @@ public record ServedModel(
         return whole == null ? 0 : StageArithmetic.shortRopeContext(whole.header());
     }
 
-    /** Whether Shoal 0.5 is known to compute it otherwise than its publisher. */
+    /** As {@link Corrections#applyTo}. */
     boolean isCorrected() {
         return whole != null && Corrections.applyTo(whole.header());
     }
@@ -254,7 +257,7 @@ public record ServedModel(
                 file.manifest(plan),
                 config,
                 layout,
-                needs,
+                experts,
                 tokenizer,
                 chat,
                 gaps,
@@ -302,11 +305,6 @@ public record ServedModel(
         return whole == null ? shard.size() : whole.size();
     }
 
-    /** Empty for a dense model, and for a split one, whose tensors a coordinator does not know. */
-    public ExpertRegistry experts() {
-        return needs.experts();
-    }
-
     /** Also of a split model. */
     public boolean isMixture() {
         return kind.contains("/");
@@ -347,6 +345,19 @@ public record ServedModel(
                         .toList();
     }
 
+    /** Why the node cannot compute the model, as a sentence without a full stop; empty if it can. */
+    public String whyUnfit(Result.Capabilities node) {
+        try {
+            if (node.paging() != null && node.paging().limitBytes() > 0) {
+                ExpertSlots.requireRoom(experts(), node.paging().limitBytes());
+            }
+            return "";
+        } catch (IllegalArgumentException tooLittle) {
+            return "on node " + node.node().toShortHex() + " "
+                    + String.valueOf(tooLittle.getMessage()).replaceFirst("\\.$", "");
+        }
+    }
+
     /** As {@link LayerWeights#bytesOnDisk}. A manifest of shards does not tell it. */
     public long bytesOnDisk(LayerRange layers) {
         return whole == null ? 0 : LayerWeights.bytesOnDisk(whole.header(), layers);
@@ -366,7 +377,7 @@ public record ServedModel(
         return own == 0 ? most : Math.min(own, most);
     }
 
-    /** The ban travels with the request, so that drafts, audits and older nodes all keep it. */
+    /** The ban travels with the request, so that drafts and audits keep it. */
     public Sampling withBans(Sampling sampling) {
         try {
             return sampling.banning(tokenizer.suppressed());

@@ -6,7 +6,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,7 +18,6 @@ import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
 import shoal.codec.wire.StreamKind;
@@ -42,16 +40,9 @@ public final class CoordinatorStageStreams {
     private final PeerNetwork endpoint;
     private final NodeCommandClient commands;
     private final CoordinatorDriver driver;
-    private final BiFunction<NodeId, Result.TaskAccepted, Future<Result.TaskAccepted>> complete;
     private final Map<NodeId, Future<FrameStream>> streams = new HashMap<>();
 
-    /** @param complete adds what an older node leaves out of its arithmetic */
-    public CoordinatorStageStreams(
-            PeerNetwork endpoint,
-            NodeCommandClient commands,
-            CoordinatorDriver driver,
-            BiFunction<NodeId, Result.TaskAccepted, Future<Result.TaskAccepted>> complete) {
-        this.complete = complete;
+    public CoordinatorStageStreams(PeerNetwork endpoint, NodeCommandClient commands, CoordinatorDriver driver) {
         this.endpoint = endpoint;
         this.commands = commands;
         this.driver = driver;
@@ -80,7 +71,7 @@ public final class CoordinatorStageStreams {
             pipelines.removeFirst();
         }
         List<Future<Result.TaskAccepted>> tasks = wish.tasks().stream()
-                .map(task -> join(pipeline.node(task.stage()), task))
+                .map(task -> ask(pipeline.node(task.stage()), task))
                 .toList();
         List<Future<FrameStream>> opening =
                 pipeline.hops().stream().map(hop -> open(hop.node())).toList();
@@ -95,10 +86,6 @@ public final class CoordinatorStageStreams {
                                         tasks.stream().map(Future::result).toList())
                                 : new EngineInput.Unreachable(
                                         wish.engine(), pipeline.epoch(), String.valueOf(failure.getMessage()))));
-    }
-
-    private Future<Result.TaskAccepted> join(NodeId node, Command.ExecuteTask task) {
-        return ask(node, task).compose(accepted -> complete.apply(node, accepted));
     }
 
     public void stop() {
@@ -139,16 +126,16 @@ public final class CoordinatorStageStreams {
     }
 
     /** Sends a frame on which no request depends, if the node's version takes it. */
-    public void offer(NodeId node, Feature needed, Frame frame) {
+    public void offer(NodeId node, Frame frame) {
         FrameStream stream = to(node);
-        if (stream != null && stream.peer().has(needed)) {
+        if (stream != null) {
             stream.send(frame);
         }
     }
 
     /** The same to each node that is or was a stage. */
-    public void offerToAll(Feature needed, Frame frame) {
-        List.copyOf(streams.keySet()).forEach(node -> offer(node, needed, frame));
+    public void offerToAll(Frame frame) {
+        List.copyOf(streams.keySet()).forEach(node -> offer(node, frame));
     }
 
     private @Nullable FrameStream to(NodeId node) {

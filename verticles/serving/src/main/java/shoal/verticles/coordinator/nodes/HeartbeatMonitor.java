@@ -18,7 +18,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.driver.StateMachineDriver;
@@ -110,7 +109,6 @@ public final class HeartbeatMonitor {
     public void release(NodeId node) {
         if (watched.get(node) instanceof Watched known
                 && known.stream instanceof FrameStream open
-                && open.peer().has(Feature.TAKEOVER)
                 && listener.askLease(false) instanceof Frame.AskLease none) {
             open.send(none);
         }
@@ -238,7 +236,7 @@ public final class HeartbeatMonitor {
 
         private void send(FrameStream to, int number) {
             var heartbeat = new Frame.Beat(epoch.get(), number);
-            Frame.AskLease ask = to.peer().has(Feature.TAKEOVER) ? listener.askLease(!lost) : null;
+            Frame.AskLease ask = listener.askLease(!lost);
             to.send(ask == null ? List.of(heartbeat) : List.of(ask, heartbeat));
         }
 
@@ -304,9 +302,6 @@ public final class HeartbeatMonitor {
             availability = back.availability();
             driver.feed(new Liveness.Input.Heard(back.number()));
             lay(from, back.wirePort());
-            if (!from.peer().has(Feature.TAKEOVER)) {
-                listener.reported(contact.id(), null);
-            }
             if (changed && !stopped) {
                 listener.availability(contact.id(), availability);
             }

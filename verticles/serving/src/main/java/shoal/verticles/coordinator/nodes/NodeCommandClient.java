@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.BooleanSupplier;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
@@ -24,12 +23,9 @@ import shoal.verticles.bus.CommandBus;
 public final class NodeCommandClient {
     private final CommandBus bus;
     private final NodeId self;
-    private final BooleanSupplier int8Cache;
     private final Map<NodeId, Set<Promise<?>>> pending = new HashMap<>();
 
-    /** @param int8Cache whether layers are to be loaded and run with an int8 KV cache */
-    public NodeCommandClient(CommandBus bus, NodeId self, BooleanSupplier int8Cache) {
-        this.int8Cache = int8Cache;
+    public NodeCommandClient(CommandBus bus, NodeId self) {
         this.bus = bus;
         this.self = self;
     }
@@ -55,8 +51,7 @@ public final class NodeCommandClient {
         var request = new Envelope.Request(UUID.randomUUID().toString(), self.toHex(), node.toHex(), command);
         Promise<T> answered = Promise.promise();
         pending.computeIfAbsent(node, _ -> new HashSet<>()).add(answered);
-        boolean opensLayers = command instanceof Command.LoadShard || command instanceof Command.ExecuteTask;
-        bus.request(node, EnvelopeCodec.write(request, opensLayers && int8Cache.getAsBoolean()), timeout)
+        bus.request(node, EnvelopeCodec.write(request), timeout)
                 .map(text -> switch (EnvelopeCodec.readReply(text)) {
                     case Envelope.Success success -> result.cast(success.result());
                     case Envelope.Failure failure ->

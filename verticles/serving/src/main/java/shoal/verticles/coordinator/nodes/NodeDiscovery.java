@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +25,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.dht.DhtKeys;
 import shoal.codec.wire.Availability;
-import shoal.codec.wire.Feature;
+import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;
 import shoal.verticles.bus.BusAddresses;
@@ -34,7 +35,6 @@ import shoal.verticles.bus.DhtMessage;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.bus.StartupMilestone;
 import shoal.verticles.config.Profile;
-import shoal.verticles.coordinator.model.RequiredNodeFeatures;
 import shoal.verticles.driver.BackoffTimer;
 import shoal.verticles.driver.SingleFlight;
 import shoal.verticles.peer.PeerConnection;
@@ -83,7 +83,7 @@ public final class NodeDiscovery {
     /** Those that have answered, and are no nodes. */
     private final Set<NodeId> others = new HashSet<>();
 
-    private RequiredNodeFeatures needs = RequiredNodeFeatures.NONE;
+    private Function<Result.Capabilities, String> whyUnfit = _ -> "";
     private Predicate<NodeId> barred = _ -> false;
     private Predicate<NodeId> excluded = _ -> false;
     private Predicate<NodeId> foreign = _ -> false;
@@ -162,7 +162,7 @@ public final class NodeDiscovery {
     /** Asks the connected machines that are not known yet. One that was cut off when this coordinator began never says that it is up. */
     public Future<?> meet(List<PeerConnection> connected) {
         return Future.join(connected.stream()
-                        .filter(peer -> peer.has(Feature.MACHINE) && peer.isTrusted() && isNew(peer.id()))
+                        .filter(peer -> peer.info().isMachine(Right.COMPUTE) && peer.isTrusted() && isNew(peer.id()))
                         .map(peer -> ask(peer.id(), "answers in the swarm"))
                         .toList())
                 .timeout(MEETING_MILLIS, TimeUnit.MILLISECONDS)
@@ -335,8 +335,8 @@ public final class NodeDiscovery {
     }
 
     /** From now on, only nodes that can compute the model take work. */
-    public void require(RequiredNodeFeatures ofModel) {
-        needs = ofModel;
+    public void require(Function<Result.Capabilities, String> ofModel) {
+        whyUnfit = ofModel;
     }
 
     private boolean isAble(Result.Capabilities node) {
@@ -345,7 +345,7 @@ public final class NodeDiscovery {
 
     /** Why a node is left out; empty if it is not. */
     public String unfit(Result.Capabilities node) {
-        return needs.unfit(node);
+        return whyUnfit.apply(node);
     }
 
     /** Null for a null id, and for a node that is not known. */

@@ -28,7 +28,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertShare;
@@ -253,7 +252,7 @@ public final class PlacementService {
             List<Result.Capabilities> some =
                     nodes.stream().filter(node -> ids.contains(node.node())).toList();
             return new PlacementPlanner.Question(
-                    partBytes(model, parts, some),
+                    parts.stream().map(LayerWeights.Part::memoryBytes).toList(),
                     candidates(model, parts, some, speeds),
                     endpoint.nodeId(),
                     links,
@@ -284,16 +283,6 @@ public final class PlacementService {
                         .collect(Collectors.toMap(
                                 Result.LoadedShard::layers, Result.LoadedShard::memoryBytes, Long::sum)),
                 node.paging());
-    }
-
-    /** An older node would refuse layers whose tables do not fit its memory. */
-    private static List<Long> partBytes(
-            ServedModel model, List<LayerWeights.Part> parts, List<Result.Capabilities> nodes) {
-        boolean leavesTables =
-                nodes.stream().allMatch(node -> node.architectures().contains(Abilities.TABLES));
-        return parts.stream()
-                .map(part -> part.memoryBytes() + (leavesTables ? 0 : model.bytesOnDisk(part.layers())))
-                .toList();
     }
 
     /** The longest context that the nodes hold with all experts in memory; 0 while that is not known. */

@@ -12,7 +12,6 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.LikeSpeeds;
 import shoal.codec.serving.LayerHolders;
@@ -51,19 +50,13 @@ public final class PrefillNodeFinder {
                 .collect(Collectors.toSet());
     }
 
-    /** Whether a node's version and trust allow it to compute beside the primary. */
-    public static boolean mayCompute(Result.Capabilities node, Profile profile) {
-        return node.architectures().contains(Abilities.SECTIONS)
-                && profile.coordinator().trusts(node.node());
-    }
-
     /** A machine on battery or in use prefills only where it is a stage anyway. */
     public LayerHolders among(Collection<Result.Capabilities> nodes, Pipeline answering) {
         Map<NodeId, LikeSpeeds.Settled> speeds = loneSpeeds.get();
         var holders = new ArrayList<LayerHolders.Holder>();
         for (Result.Capabilities node : nodes) {
             boolean answers = answering.runsOn(node.node());
-            if (mayCompute(node, profile) && (answers || !node.standsBack())) {
+            if (profile.coordinator().trusts(node.node()) && (answers || !node.standsBack())) {
                 double speed = speeds.get(node.node()) instanceof LikeSpeeds.Settled known ? known.bytesPerSecond() : 0;
                 Stream.concat(
                                 answering.rangesOf(node.node()),
@@ -72,7 +65,7 @@ public final class PrefillNodeFinder {
                         .forEach(layers -> holders.add(new LayerHolders.Holder(node.contact(), layers, speed)));
             }
         }
-        CacheShape shape = choice.format(model).applyTo(cache);
+        CacheShape shape = cache.withType(choice.format(model));
         return new LayerHolders(
                 holders,
                 (double) shape.bytesPerPosition() / shape.layers(),

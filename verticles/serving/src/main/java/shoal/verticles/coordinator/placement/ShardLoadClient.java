@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
@@ -43,6 +44,7 @@ public final class ShardLoadClient {
     private final NodeCommandClient commands;
     private final NodeDiscovery members;
     private final ModelFinder finder;
+    private final BooleanSupplier int8Cache;
     private final Map<Standing.Spare, Runnable> firstLayers = new HashMap<>();
 
     /** The loads that have no answer yet. */
@@ -55,7 +57,9 @@ public final class ShardLoadClient {
             CommandBus bus,
             NodeCommandClient commands,
             NodeDiscovery members,
-            ModelFinder finder) {
+            ModelFinder finder,
+            BooleanSupplier int8Cache) {
+        this.int8Cache = int8Cache;
         this.finder = finder;
         this.endpoint = endpoint;
         this.bus = bus;
@@ -92,7 +96,8 @@ public final class ShardLoadClient {
                 model.fileSize(file),
                 finder.linkForNodes(),
                 wish.urgency(),
-                model.overlays());
+                model.overlays(),
+                int8Cache.getAsBoolean());
         bus.tell(
                 BusAddresses.MILESTONE,
                 new LifecycleMessage.Reached(

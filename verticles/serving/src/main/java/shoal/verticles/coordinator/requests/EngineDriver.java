@@ -115,6 +115,8 @@ public final class EngineDriver {
             case EngineEffect.Draft question ->
                 drafts.ask(question, driver.knownModel().tokenizer(), proposals -> answer(question, proposals));
             case EngineEffect.Experts(Frame.ExpertReport report) -> prediction.hear(report);
+            case EngineEffect.AskKv wish -> prefixes.ask(wish);
+            case EngineEffect.CancelKv wish -> prefixes.cancel(wish);
             case EngineEffect.PurgePrefixes() -> prefixes.purge();
             case EngineEffect.BeginAudit wish -> audits.begin(wish);
             case EngineEffect.Check wish -> audits.check(wish);
@@ -123,9 +125,6 @@ public final class EngineDriver {
             case EngineEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
             case EngineEffect.Replicate _,
-                    EngineEffect.RestorePrefix _,
-                    EngineEffect.KeepPrefix _,
-                    EngineEffect.CopyPages _,
                     EngineEffect.DropFollower _,
                     EngineEffect.Slow _,
                     EngineEffect.Proven _,

@@ -10,7 +10,6 @@ import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Feature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TraceContext;
@@ -170,7 +169,7 @@ final class GenerationTrace {
     private void exportStages(boolean withDecode) {
         TraceContext parent = phase.context();
         if (computes && parent != null && driver.engine() != null) {
-            stages.offerToAll(Feature.TRACES, new Frame.ExportSpans(pipeline, session, parent, withDecode));
+            stages.offerToAll(new Frame.ExportSpans(pipeline, session, parent, withDecode));
         }
     }
 }

@@ -246,11 +246,7 @@ public record PlainPromptHandler(
                         stream.send(new Frame.Receipt(receipt));
                     }
                     reply(new Frame.GenerationDone(
-                            end.reason(),
-                            text(end.events()),
-                            end.firstTokenMicros(),
-                            end.totalMicros(),
-                            end.exact() || !stream.peer().protocol().allowsLaterFields()));
+                            end.reason(), text(end.events()), end.firstTokenMicros(), end.totalMicros(), end.exact()));
                 }
                 case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) -> stream.refuse(code, message);
                 case JobMessage.GenerationEvent.PromptScored _, JobMessage.GenerationEvent.Prefilling _ -> {}

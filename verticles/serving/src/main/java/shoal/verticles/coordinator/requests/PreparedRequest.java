@@ -17,32 +17,18 @@ import shoal.codec.serving.RequestFeature;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
+import shoal.codec.wire.ThinkingBudget;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.coordinator.images.ImageChat;
 import shoal.verticles.coordinator.model.ServedModel;
 import tools.jackson.databind.json.JsonMapper;
 
-/**
- * A request that is ready to run: its prompt's tokens, its sampling with the grammar that its tools call for, and its decoder.
- *
- * <p>A standby coordinator needs the tools and the continuation to decode the same events. The journal carries them as a comment
- * before the grammar, the only field of {@link Frame.JournalBegun} with room for them, so that older coordinators can follow it.
- */
+/** A request that is ready to run: its prompt's tokens, its sampling with the grammar that its tools call for, and its decoder. */
 record PreparedRequest(
         List<Integer> prompt, Sampling sampling, Continuation from, ToolSignatures tools, ReplyDecoder decoder) {
-    private static final String COMMENT = "# shoal reply ";
 
-    /** Stands for no grammar after the comment, because a comment alone is no GBNF. */
-    private static final String ANY_TEXT = "root ::= .* # no grammar";
-
-    /**
-     * Blocks.
-     *
-     * @param limitsThinking whether all nodes can keep a budget for thinking
-     * @throws CommandException if the request cannot be run
-     */
-    static PreparedRequest of(
-            ServedModel model, JobMessage.StartGeneration job, @Nullable ImageChat pictures, boolean limitsThinking) {
+    /** Blocks. @throws CommandException if the request cannot be run */
+    static PreparedRequest of(ServedModel model, JobMessage.StartGeneration job, @Nullable ImageChat pictures) {
         if (job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)) {
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);
@@ -56,20 +42,14 @@ record PreparedRequest(
                 : resumed != null ? new JobMessage.Prompt.Tokens(resumed.prompt()) : job.prompt();
         PreparedRequest prepared = of(model, job.prompt(), model.runnable(tokens, sampling), sampling, job.stop())
                 .endingAt(job.endTokens(), model);
-        return limitsThinking
-                        && job.prompt() instanceof JobMessage.Prompt.Chat chat
-                        && model.chat() instanceof ChatFormat format
+        return job.prompt() instanceof JobMessage.Prompt.Chat chat && model.chat() instanceof ChatFormat format
                 ? prepared.limitingThinking(format, chat)
                 : prepared;
     }
 
     private PreparedRequest limitingThinking(ChatFormat format, JobMessage.Prompt.Chat chat) {
-        String grammar = format.limitThinking(sampling.grammar(), prompt, from, tools, chat.variables());
-        if (!fits(grammar)) {
-            throw new CommandException(
-                    "the grammar is too long to have a budget for thinking beside it; leave one of them out");
-        }
-        return new PreparedRequest(prompt, sampling.withGrammar(grammar), from, tools, decoder);
+        ThinkingBudget budget = format.thinkingBudget(sampling.grammar(), prompt, from, tools, chat.variables());
+        return new PreparedRequest(prompt, sampling.withThinking(budget), from, tools, decoder);
     }
 
     private static PreparedRequest of(
@@ -126,30 +106,13 @@ record PreparedRequest(
     /** The request that another coordinator has journalled. */
     private static PreparedRequest inherited(ServedModel model, Frame.JournalBegun begun) {
         String grammar = begun.sampling().grammar();
-        Continuation from = Continuation.NONE;
-        ToolSignatures tools = ToolSignatures.NONE;
-        if (grammar.startsWith(COMMENT)) {
-            String[] lines = grammar.split("\n", 2);
-            String[] fields = lines[0].substring(COMMENT.length()).split(" ", 2);
-            from = Continuation.valueOf(fields[0]);
-            tools = ToolSignatures.fromJson(fields[1]);
-            grammar = lines[1].equals(ANY_TEXT) ? "" : lines[1];
-        }
+        Continuation from = Continuation.valueOf(begun.continuation());
+        ToolSignatures tools = ToolSignatures.fromJson(begun.tools());
         ChatFormat format = model.chat();
         ReplyDecoder decoder = format != null && isChat(begun)
                 ? format.decoder(begun.prompt(), from, tools, begun.stop(), grammar)
                 : model.plainDecoder(begun.prompt(), begun.stop());
-        return new PreparedRequest(begun.prompt(), begun.sampling().withGrammar(grammar), from, tools, decoder);
-    }
-
-    /** The sampling as the journal holds it; null if the tools leave it too large. */
-    private @Nullable Sampling journalled() {
-        String grammar = sampling.grammar();
-        if (tools.isEmpty() && from == Continuation.NONE && !grammar.startsWith(COMMENT)) {
-            return sampling;
-        }
-        String both = COMMENT + from + " " + tools.toJson() + "\n" + (grammar.isEmpty() ? ANY_TEXT : grammar);
-        return fits(both) ? sampling.withGrammar(both) : null;
+        return new PreparedRequest(begun.prompt(), begun.sampling(), from, tools, decoder);
     }
 
     private static boolean isChat(Frame.JournalBegun begun) {
@@ -187,7 +150,7 @@ record PreparedRequest(
             features.add(RequestFeature.UNSTORED);
         }
         String form = client.form();
-        Sampling journalled = form == null ? null : journalled();
+        String signatures = form == null ? "" : tools.toJson();
         return new Request(
                 id,
                 client.user(),
@@ -199,7 +162,7 @@ record PreparedRequest(
                 job.logprobs() && sampling.logprobs() == 0 ? sampling.withLogprobs(1) : sampling,
                 images,
                 progress,
-                form == null || journalled == null
+                form == null || !fits(signatures)
                         ? null
                         : new Frame.JournalBegun(
                                 client.answer(),
@@ -207,9 +170,11 @@ record PreparedRequest(
                                 client.user(),
                                 prompt,
                                 maxTokens,
-                                journalled,
+                                sampling,
                                 job.stop(),
-                                job.logprobs()),
+                                job.logprobs(),
+                                from.name(),
+                                signatures),
                 List.of());
     }
 

@@ -15,10 +15,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.model.text.ThinkingBudget;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
-import shoal.codec.command.Abilities;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.models.ModelList;
@@ -182,10 +180,7 @@ public final class RequestPreprocessor {
         int context = job.resumed() != null || job.prompt() instanceof JobMessage.Prompt.Journalled
                 ? model.contextLength(profile.compute().contextLength())
                 : driver.contextLength(profile);
-        List<JobMessage.Warning> unlimited = whyUnlimited(job);
-        return onWorker(
-                        laneOf(job.user(), job.prompt()),
-                        () -> PreparedRequest.of(model, job, chat, unlimited.isEmpty()))
+        return onWorker(laneOf(job.user(), job.prompt()), () -> PreparedRequest.of(model, job, chat))
                 .compose(prepared -> {
                     List<Integer> prompt = prepared.prompt();
                     JobMessage.Truncation truncation = job.truncation();
@@ -213,7 +208,6 @@ public final class RequestPreprocessor {
                             model.tokenized(prompt),
                             Stream.of(
                                             warnings,
-                                            unlimited,
                                             chat == null ? List.<JobMessage.Warning>of() : chat.warnings(),
                                             shortContext())
                                     .flatMap(List::stream)
@@ -223,19 +217,6 @@ public final class RequestPreprocessor {
                             job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
                     return submit(job, prepared, maxTokens, chat, clock, accepted);
                 });
-    }
-
-    /** An older node would think on, and an audit would take that for a lie. */
-    private List<JobMessage.Warning> whyUnlimited(JobMessage.StartGeneration job) {
-        return job.prompt() instanceof JobMessage.Prompt.Chat chat && ThinkingBudget.askedFor(chat.variables()) >= 0
-                ? nodes.get().stream()
-                        .filter(node -> !node.architectures().contains(Abilities.THINKING_BUDGET))
-                        .limit(1)
-                        .map(node ->
-                                JobMessage.Warning.ignored("the budget for thinking is not kept, since Shoal on node "
-                                        + node.node().toShortHex() + " is too old for it; update it there"))
-                        .toList()
-                : List.of();
     }
 
     /** All programs of a machine are one user, whose question must not wait behind that user's dozens of books. */

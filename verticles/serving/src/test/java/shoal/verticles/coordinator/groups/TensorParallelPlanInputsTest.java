@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -15,7 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.kernel.CacheFormat;
+import shoal.bridge.kernel.CacheType;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -26,7 +25,6 @@ import shoal.codec.group.GroupPlanner;
 import shoal.codec.group.GroupQuestion;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.ProfileReader;
 import shoal.verticles.coordinator.model.ServedModel;
@@ -38,7 +36,6 @@ class TensorParallelPlanInputsTest {
 
     private final List<Result.Capabilities> nodes = new ArrayList<>();
     private final Map<NodeId, Report> reports = new HashMap<>();
-    private final Set<NodeId> older = new HashSet<>();
     private final Map<NodeId, String> busy = new HashMap<>();
     private final Map<Set<NodeId>, Long> roundTrips = new HashMap<>();
 
@@ -72,9 +69,7 @@ class TensorParallelPlanInputsTest {
                 contact,
                 List.of(),
                 List.of(new Result.Speed(model.kind(), 1_000_000, mayReach)),
-                ActivationType.BASELINE,
-                false,
-                List.of(),
+                Result.KvCacheOffer.NONE,
                 "",
                 List.of(),
                 null,
@@ -96,10 +91,10 @@ class TensorParallelPlanInputsTest {
         Stream.of(keys).forEach(reader::set);
         var layout = new TensorParallelPlanning.Layout(
                 model, model.shardRanges(), List.of(nodes.getFirst().node()), 1);
-        var lessons = new TensorParallelPlanInputs.Lessons(busy, Map.of(), Map.of(), older, Map.of(), 8);
+        var lessons = new TensorParallelPlanInputs.Lessons(busy, Map.of(), Map.of(), Map.of(), 8);
         return new TensorParallelPlanInputs(
                         reader.read(),
-                        ContextMemory.of(model.layout(), CacheFormat.F16),
+                        ContextMemory.of(model.layout(), CacheType.F16),
                         COORDINATOR,
                         layout,
                         nodes,
@@ -160,14 +155,5 @@ class TensorParallelPlanInputsTest {
         assertEquals(1_000_000, ways.nanos(other, own));
         assertEquals(1_000_000, ways.nanos(COORDINATOR.id(), other));
         assertEquals(LinkTimes.LOCAL_NANOS, ways.nanos(COORDINATOR.id(), own));
-    }
-
-    @Test
-    void anOlderNodeHelpsButLeadsOnlyByForce() {
-        NodeId old = node("192.0.2.1", CPU);
-        older.add(old);
-        assertEquals("", question().nodes().get(old).cannotHelp());
-        assertNotEquals("", question().nodes().get(old).cannotLead());
-        assertEquals("", question("coordinator.groups=always").nodes().get(old).cannotLead());
     }
 }

@@ -25,14 +25,14 @@ class KvCacheTypeSelectorTest {
         ServedModel model = ServedModel.cut(file, "stories.gguf", root, new InfoHash(root), 1, ModelPreset.NONE);
         Function<ContextMemory, CutCosts> whole =
                 memory -> memory.cuts(List.of(model.config().allLayers()), 256);
-        var choice = new KvCacheTypeSelector("auto", () -> false);
+        var choice = new KvCacheTypeSelector("auto");
         choice.review(model);
         assertTrue(choice.isInt8());
         CutCosts kept = choice.costs(model, whole).withPositions(256);
         long withInt8 = kept.contextBytes(0, 0);
         assertEquals(whole.apply(choice.memory(model)).contextBytes(0, 0), withInt8);
 
-        choice.metCoordinator(new NodeId(root), true);
+        choice.heard(NodeArithmeticsTest.report(new NodeId(root), "opencl:0", "auto"));
         choice.review(model);
         assertFalse(choice.isInt8());
         assertEquals(whole.apply(choice.memory(model)).contextBytes(0, 0), kept.contextBytes(0, 0));

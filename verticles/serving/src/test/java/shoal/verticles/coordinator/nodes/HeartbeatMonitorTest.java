@@ -27,6 +27,7 @@ import shoal.codec.pipeline.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -69,7 +70,7 @@ final class HeartbeatMonitorTest {
                 vertx,
                 identity,
                 new QuicEndpoint.Settings(
-                        new Endpoint(host, 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL)));
+                        new Endpoint(host, 0), List.of(), role, "test", null, "test", Protocol.CURRENT)));
     }
 
     @AfterEach

@@ -21,23 +21,19 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
-import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.pipeline.Liveness;
-import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Availability;
+import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
-import shoal.verticles.coordinator.model.RequiredNodeFeatures;
 import shoal.verticles.guard.HeartbeatVerticle;
 import shoal.verticles.identity.Identity;
 import shoal.verticles.quic.QuicEndpoint;
@@ -93,9 +89,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
                     endpoint.contact(),
                     List.of(),
                     List.of(),
-                    ActivationType.BASELINE,
-                    false,
-                    List.of(),
+                    Result.KvCacheOffer.NONE,
                     "",
                     List.of(),
                     null,
@@ -109,37 +103,6 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
     @AfterEach
     void close() {
         vertx.close().await();
-    }
-
-    @ParameterizedTest
-    @CsvSource({"bert, true, false, embedding models", "qwen35, false, false, qwen35 models", "llama, false, true, IQ1"
-    })
-    void aNodeThatPredatesAModelIsLeftOutAndNamed(String family, boolean embeds, boolean newerTypes, String lacked) {
-        QuicEndpoint own = endpoint(Role.COORDINATOR);
-        NodeId older = new Node().id;
-        Promise<String> waiting = Promise.promise();
-        vertx.runOnContext(_ -> {
-            var watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this);
-            var members = new NodeDiscovery(
-                    vertx,
-                    bus,
-                    new NodeCommandClient(bus, own.nodeId(), () -> false),
-                    new ProfileReader().read(),
-                    watch,
-                    this,
-                    NodeDiscovery.PATIENCE);
-            members.ask(older, "is up")
-                    .map(_ -> {
-                        assertTrue(members.isWorking(older));
-                        members.require(
-                                new RequiredNodeFeatures(family, embeds, newerTypes, ExpertRegistry.NONE, List.of()));
-                        assertFalse(members.isWorking(older));
-                        return members.unfit(Objects.requireNonNull(members.get(older)));
-                    })
-                    .onComplete(waiting);
-        });
-        String reason = waiting.future().await();
-        assertTrue(reason.contains(older.toShortHex() + " is too old for " + lacked), reason);
     }
 
     @Test
@@ -256,7 +219,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
         NodeDiscovery members = onLoop(() -> Future.succeededFuture(new NodeDiscovery(
                 vertx,
                 bus,
-                new NodeCommandClient(bus, own.nodeId(), () -> false),
+                new NodeCommandClient(bus, own.nodeId()),
                 profile,
                 watch = new HeartbeatMonitor(vertx, own, () -> Epoch.FIRST, Liveness.Bounds.CLOSE, this),
                 this,
@@ -279,7 +242,7 @@ final class NodeDiscoveryTest implements HeartbeatMonitor.Listener, NodeDiscover
 
     private QuicEndpoint endpoint(Role role) {
         var settings = new QuicEndpoint.Settings(
-                new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", QuicEndpoint.PROTOCOL);
+                new Endpoint("127.0.0.1", 0), List.of(), role, "test", null, "test", Protocol.CURRENT);
         return QuicEndpoint.open(vertx, Identity.create(), settings).await();
     }
 

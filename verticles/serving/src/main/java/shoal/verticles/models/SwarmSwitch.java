@@ -22,6 +22,7 @@ import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.membership.SwarmStore;
+import shoal.verticles.migration.RecordFolderMigration;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
@@ -31,7 +32,7 @@ import shoal.verticles.store.StoredFile;
  *
  * @param store of {@code up} or {@code join}
  */
-public record SwarmSwitchMigration(Path store) {
+public record SwarmSwitch(Path store) {
     private static final String TO_BRING = "to-bring";
     private static final String BROUGHT = "brought";
     private static final String CLAIMS = "swarms/files.json";
@@ -47,16 +48,13 @@ public record SwarmSwitchMigration(Path store) {
 
     /** Whether the store has had a swarm's models. */
     public boolean hasHistory() {
-        return Files.exists(store.resolve(CLAIMS)) || Files.exists(note("files.json"));
+        return Files.exists(store.resolve(CLAIMS)) || Files.exists(RecordFolderMigration.formerClaims(store));
     }
 
-    /** Says where the models' files lie, which no pull could find again. So it stands among the records that a backup has. Up to 0.7 it lay with the caches. */
+    /** Says where the models' files lie, which no pull could find again. So it stands among the records that a backup has.  */
     Path claimsFile() throws IOException {
         Path file = store.resolve(CLAIMS).toAbsolutePath();
-        if (Files.exists(note("files.json"))) {
-            Files.createDirectories(file.getParent());
-            Files.move(note("files.json"), file, StandardCopyOption.ATOMIC_MOVE);
-        }
+        RecordFolderMigration.moveClaims(store, file);
         return file;
     }
 

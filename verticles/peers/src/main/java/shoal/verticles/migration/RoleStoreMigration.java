@@ -1,4 +1,4 @@
-package shoal.verticles.membership;
+package shoal.verticles.migration;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,28 +20,27 @@ public final class RoleStoreMigration {
 
     private RoleStoreMigration() {}
 
-    /** Also moves the swarm's records into their folder. Call it while nothing runs in the store. */
-    public static void migrate(Path store) throws IOException {
-        if (!Files.isDirectory(store)) {
-            return;
-        }
-        new SwarmStore(store).migrate();
-        List<Path> roles;
+    /** The key that the owner's machine was known by. */
+    public static Path rendezvousKey(Path store) {
+        return store.resolve("rendezvous").resolve("identity.pem");
+    }
+
+    /** The stores of other roles that lie beside the node's. */
+    public static List<Path> rolesIn(Path store) throws IOException {
         try (Stream<Path> all = Files.list(store)) {
-            roles = all.filter(each -> String.valueOf(each.getFileName()).matches("rendezvous|coordinator\\d+"))
+            return all.filter(each -> String.valueOf(each.getFileName()).matches("rendezvous|coordinator\\d+"))
                     .filter(each -> Files.isDirectory(each.resolve("known"), LinkOption.NOFOLLOW_LINKS)
                             || Files.exists(each.resolve("identity.pem")))
                     .toList();
         }
-        if (roles.isEmpty() || LocalSwarmRecords.open(store).isEmpty()) {
-            return;
-        }
-        new SwarmStore(store).takeOwnersKey();
+    }
+
+    /** Call it while nothing runs in the store, and once the machine has taken the {@link #rendezvousKey}. */
+    public static void mergeInto(Path node, List<Path> roles) throws IOException {
         for (Path role : roles) {
             boolean isWhole = true;
             for (String folder : role.endsWith("rendezvous") ? OF_RENDEZVOUS : OF_COORDINATOR) {
-                isWhole &= moveFiles(
-                        role.resolve(folder), LocalSwarmRecords.files(store).resolve(folder));
+                isWhole &= moveFiles(role.resolve(folder), node.resolve(folder));
             }
             if (isWhole || !role.endsWith("rendezvous")) {
                 delete(role);
