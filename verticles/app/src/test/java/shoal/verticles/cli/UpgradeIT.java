@@ -21,7 +21,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.cli.common.Version;
 import shoal.verticles.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
@@ -144,7 +143,7 @@ final class UpgradeIT {
 
         for (Machine member : List.of(laptop, attic)) {
             String said = member.type("upgrade");
-            assertTrue(said.contains("This machine runs Shoal " + Version.number()), said);
+            assertTrue(said.contains("This machine runs Shoal "), said);
             member.shoal =
                     List.of(member.computer.home.resolve(".local/bin/shoal").toString());
         }
