@@ -1,5 +1,7 @@
 package shoal.bench.experts;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,7 +16,6 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.StatusMessage;
@@ -89,7 +90,7 @@ final class AuditedSwarm implements AutoCloseable {
         return liars.keySet();
     }
 
-    GenerateClient.Answer generate(Frame.Generate request) {
+    GenerateClient.Answer generate(GenerationFrame.Generate request) {
         return client.generate(running().peers().advertised(), request, _ -> {});
     }
 

@@ -1,5 +1,9 @@
 package shoal.bench.experts;
 
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -17,7 +21,6 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.audit.AuditDraw;
 import shoal.codec.audit.Verdict;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.peer.PeerRefusedException;
@@ -51,7 +54,7 @@ final class LiarsPart implements Part {
 
     private static void find(Setup setup, Path model, Report report) throws Exception {
         Tokenizer tokenizer = tokenizer(model);
-        Frame.Generate request = request(tokenizer, TOKENS);
+        GenerationFrame.Generate request = request(tokenizer, TOKENS);
         List<Lie> lies = setup.tiny() ? List.of(Lie.ONE_BIT) : List.of(Lie.values());
         List<String> modes = setup.tiny() ? List.of(HELD) : List.of(SAMPLED, HELD);
         int found = 0;
@@ -69,7 +72,7 @@ final class LiarsPart implements Part {
                 "liars found within the stated number of tokens", (double) found / (lies.size() * modes.size()), 1);
     }
 
-    private static boolean isFound(AuditedSwarm swarm, Lie lie, String mode, Frame.Generate request, Report report)
+    private static boolean isFound(AuditedSwarm swarm, Lie lie, String mode, GenerationFrame.Generate request, Report report)
             throws Exception {
         String what = lie.text + ", " + mode;
         GenerateClient.Answer honest = swarm.generate(request);
@@ -77,8 +80,8 @@ final class LiarsPart implements Part {
             report.fail("an honest node was accused before " + what);
         }
         // Layers move back to a node that was let in again, which is over by now.
-        List<Frame.StageEntry> stages =
-                swarm.generate(new Frame.Generate(PROMPT, 1, Sampling.GREEDY)).stages();
+        List<StageEntry> stages =
+                swarm.generate(new GenerationFrame.Generate(PROMPT, 1, Sampling.GREEDY)).stages();
         NodeId chosen =
                 (lie == Lie.WRONG_TOKEN || lie == Lie.ONE_LOGIT_BIT ? stages.getLast() : stages.getFirst()).node();
         // It is not known which node will be drawn to audit, so all but the first stage's node are ready to lie.
@@ -122,7 +125,7 @@ final class LiarsPart implements Part {
 
     /** Auditors share the stages' cores here, so all of their work shows. */
     private static void cost(Setup setup, Path model, Report report) throws Exception {
-        Frame.Generate request = request(tokenizer(model), COST_TOKENS);
+        GenerationFrame.Generate request = request(tokenizer(model), COST_TOKENS);
         var rates = new LinkedHashMap<String, Double>();
         var texts = new HashSet<List<Integer>>();
         try (var swarm = new AuditedSwarm(setup.scratch().resolve("liars-cost"))) {
@@ -148,11 +151,11 @@ final class LiarsPart implements Part {
     }
 
     /** It never ends before its limit. */
-    private static Frame.Generate request(Tokenizer tokenizer, int tokens) {
+    private static GenerationFrame.Generate request(Tokenizer tokenizer, int tokens) {
         List<Sampling.Bias> noEnd = tokenizer.endOfGeneration().stream()
                 .map(token -> new Sampling.Bias(token, Float.NEGATIVE_INFINITY))
                 .toList();
-        return new Frame.Generate(PROMPT, tokens, new Sampling(0.8f, 40, 1, 0, 42).withLogitBias(noEnd));
+        return new GenerationFrame.Generate(PROMPT, tokens, new Sampling(0.8f, 40, 1, 0, 42).withLogitBias(noEnd));
     }
 
     private static Tokenizer tokenizer(Path model) throws IOException {

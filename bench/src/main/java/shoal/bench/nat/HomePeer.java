@@ -1,5 +1,9 @@
 package shoal.bench.nat;
 
+import shoal.codec.wire.PieceFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -55,10 +59,10 @@ public final class HomePeer {
         var settings = new QuicEndpoint.Settings(
                 new Endpoint("0.0.0.0", PORT), List.of(), Role.NODE, "lab", null, "bench", Protocol.CURRENT);
         endpoint = QuicEndpoint.open(vertx, Identity.create(), settings).await();
-        endpoint.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));
+        endpoint.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new DhtFrame.Pong())));
         endpoint.onStream(
                 StreamKind.PIECES,
-                stream -> stream.onFrame(_ -> stream.send(new Frame.PieceData(Hash256.ZERO, 0, piece.duplicate()))));
+                stream -> stream.onFrame(_ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, piece.duplicate()))));
     }
 
     public static void main(String[] arguments) throws IOException {
@@ -118,9 +122,9 @@ public final class HomePeer {
     private String fetch() {
         FrameStream stream = peer().open(StreamKind.PIECES).await();
         Promise<Frame> came = Promise.promise();
-        stream.onFrame(came::tryComplete).send(new Frame.ListFiles());
+        stream.onFrame(came::tryComplete).send(new PieceFrame.ListFiles());
         Frame frame = came.future().timeout(30, TimeUnit.SECONDS).await();
-        if (!(frame instanceof Frame.PieceData data) || !data.data().equals(piece)) {
+        if (!(frame instanceof PieceFrame.PieceData data) || !data.data().equals(piece)) {
             throw new IllegalStateException("other bytes came than were sent");
         }
         TrafficCounters traffic = peer().traffic();
@@ -136,7 +140,7 @@ public final class HomePeer {
             longestNanos.accumulateAndGet(first.tryComplete() ? 0 : silence, Math::max);
         });
         longestNanos.set(0);
-        beats = vertx.setPeriodic(BEAT_MILLIS, _ -> stream.send(new Frame.Ping()));
+        beats = vertx.setPeriodic(BEAT_MILLIS, _ -> stream.send(new DhtFrame.Ping()));
         first.future().timeout(30, TimeUnit.SECONDS).await();
         return "";
     }

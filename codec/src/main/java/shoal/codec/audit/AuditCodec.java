@@ -1,5 +1,7 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +16,7 @@ import shoal.codec.wire.Overlays;
 public final class AuditCodec {
     private AuditCodec() {}
 
-    public static Frame.Audit write(AuditMessage message) {
+    public static BatchFrame.Audit write(AuditMessage message) {
         var out = new ByteWriter();
         switch (message) {
             case AuditMessage.Transcribe m ->
@@ -52,12 +54,12 @@ public final class AuditCodec {
             case AuditMessage.Claimed m -> m.claim().write(out.putByte(6));
             case AuditMessage.Rows m -> out.putByte(7).putBytes(m.rows());
         }
-        return new Frame.Audit(out.asBuffer());
+        return new BatchFrame.Audit(out.asBuffer());
     }
 
     /** @throws MalformedException for another frame, or bytes that are no message */
     public static AuditMessage read(Frame frame) {
-        if (!(frame instanceof Frame.Audit(ByteBuffer bytes))) {
+        if (!(frame instanceof BatchFrame.Audit(ByteBuffer bytes))) {
             throw new MalformedException("an audit's stream carries AUDIT, not " + frame.type());
         }
         try {

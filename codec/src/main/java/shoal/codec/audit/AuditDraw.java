@@ -1,9 +1,10 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.StageEntry;
+
 import java.util.LinkedHashMap;
 import java.util.random.RandomGenerator;
 import shoal.codec.base.Bounds;
-import shoal.codec.wire.Frame;
 
 /**
  * Draws which stages are recomputed at a checkpoint. Each has the same chance every time, so a stage never knows that
@@ -16,7 +17,7 @@ public final class AuditDraw {
     private final RandomGenerator random;
 
     /** Checkpoints since a stage's last audit. */
-    private final LinkedHashMap<Frame.StageEntry, Integer> since = new LinkedHashMap<>(16, 0.75f, true);
+    private final LinkedHashMap<StageEntry, Integer> since = new LinkedHashMap<>(16, 0.75f, true);
 
     /** @param random must be one that no stage can foresee */
     public AuditDraw(int percent, RandomGenerator random) {
@@ -30,7 +31,7 @@ public final class AuditDraw {
     }
 
     /** Call it only after the stage has signed. */
-    public boolean draw(Frame.StageEntry stage) {
+    public boolean draw(StageEntry stage) {
         if (percent == 0) {
             return false;
         }
@@ -47,7 +48,7 @@ public final class AuditDraw {
     }
 
     /** An audit has confirmed the stage's claim. */
-    public void confirmed(Frame.StageEntry stage) {
+    public void confirmed(StageEntry stage) {
         since.put(stage, 0);
     }
 }

@@ -1,11 +1,12 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.LayerRange;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
 /** Reads and writes the fields that several of this package's records share. */
@@ -27,7 +28,7 @@ final class AuditFieldCodec {
 
     static List<Integer> readTokens(ByteCursor in) {
         var tokens = new ArrayList<Integer>();
-        for (int left = in.readCount("tokens", Frame.Activation.MAX_POSITION, Integer.BYTES); left > 0; left--) {
+        for (int left = in.readCount("tokens", BatchFrame.Activation.MAX_POSITION, Integer.BYTES); left > 0; left--) {
             tokens.add(in.readInt("token"));
         }
         return tokens;

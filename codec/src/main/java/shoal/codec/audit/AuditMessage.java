@@ -1,5 +1,7 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.nio.ByteBuffer;
@@ -11,7 +13,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 
-/** What travels in a {@link Frame.Audit}: a coordinator's question, or the answer to it. */
+/** What travels in a {@link BatchFrame.Audit}: a coordinator's question, or the answer to it. */
 public sealed interface AuditMessage {
     /** Rows in one message. An auditor computes them as one batch. */
     int MAX_ROWS = 64;
@@ -32,14 +34,14 @@ public sealed interface AuditMessage {
     /** Asks a stage to sign what it did for a sequence's first positions. */
     record AskClaim(long pipeline, int stage, long session, int length) implements AuditMessage {
         public AskClaim {
-            requireRange("positions", length, 1, Frame.Activation.MAX_POSITION);
+            requireRange("positions", length, 1, BatchFrame.Activation.MAX_POSITION);
         }
     }
 
     /** Asks a stage for the input that it got. */
     record AskRows(long pipeline, int stage, long session, int first, int count) implements AuditMessage {
         public AskRows {
-            requireRange("first position", first, 0, Frame.Activation.MAX_POSITION);
+            requireRange("first position", first, 0, BatchFrame.Activation.MAX_POSITION);
             requireRange("rows", count, 1, MAX_ROWS);
         }
     }
@@ -67,7 +69,7 @@ public sealed interface AuditMessage {
             }
             Bounds.requireText("file name", fileName, Frame.MAX_TEXT_BYTES);
             requireRange("file size", fileSize, 0, Long.MAX_VALUE);
-            requireRange("first position", first, 0, Frame.Activation.MAX_POSITION);
+            requireRange("first position", first, 0, BatchFrame.Activation.MAX_POSITION);
             requireRange("bytes of rows", rows.remaining(), 1, MAX_ROW_BYTES);
         }
     }

@@ -1,10 +1,11 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.StopReason;
+
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
-import shoal.codec.wire.Frame;
 
 /**
  * Leads one answer through its checkpoints: when the stages must sign, which tokens the client may have, and where the answer is redone
@@ -25,7 +26,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         record Token(int token) implements Input {}
 
         /** The generation is over. */
-        record Ended(Frame.StopReason reason) implements Input {}
+        record Ended(StopReason reason) implements Input {}
 
         /** The client wants no more than these tokens: a stop string appeared. */
         record Enough(int count) implements Input {}
@@ -57,7 +58,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         /** End the generation; its last check is still to come. */
         record Stop() implements Effect {}
 
-        record Finish(Frame.StopReason reason, int count) implements Effect {}
+        record Finish(StopReason reason, int count) implements Effect {}
 
         record Fail(String message) implements Effect {}
     }
@@ -74,7 +75,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
     private int furthest;
     private int good;
     private int wanted = Integer.MAX_VALUE;
-    private Frame.@Nullable StopReason ended;
+    private @Nullable StopReason ended;
     private Effect.@Nullable Check checking;
     private boolean isLastCheck;
     private int tickets;
@@ -113,7 +114,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         }
         switch (input) {
             case Input.Token(int token) -> token(token);
-            case Input.Ended(Frame.StopReason reason) -> ended(reason);
+            case Input.Ended(StopReason reason) -> ended(reason);
             case Input.Enough(int count) -> enough(count);
             case Input.Passed result -> passed(result);
             case Input.Unclear(int ticket, String why) -> unclear(ticket, why);
@@ -152,7 +153,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         }
     }
 
-    private void ended(Frame.StopReason reason) {
+    private void ended(StopReason reason) {
         if (ended == null && (made >= delivered || dispute())) {
             ended = reason;
             awaitsToken = false;
@@ -165,7 +166,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         delivered = count;
         passed = Math.min(passed, count);
         good = Math.min(good, count);
-        ended = Frame.StopReason.STOP;
+        ended = StopReason.STOP;
         checking = null;
         isLastCheck = false;
         awaitsToken = false;
@@ -258,7 +259,7 @@ public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints
         } else if (ended != null || made - passed >= settings.interval()) {
             int count = Math.min(made, passed + settings.interval());
             isLastCheck = ended != null && count == made;
-            checking = new Effect.Check(++tickets, count, isLastCheck && ended == Frame.StopReason.EOS);
+            checking = new Effect.Check(++tickets, count, isLastCheck && ended == StopReason.EOS);
             effects.add(checking);
         }
     }

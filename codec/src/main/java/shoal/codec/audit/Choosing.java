@@ -1,12 +1,13 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Sampling;
@@ -21,7 +22,7 @@ import shoal.codec.wire.SamplingState;
  */
 public record Choosing(Sampling sampling, int promptSize, int first, SamplingState state, List<Integer> history) {
     public Choosing {
-        requireRange("first chosen position", first, 1, Frame.Activation.MAX_POSITION);
+        requireRange("first chosen position", first, 1, BatchFrame.Activation.MAX_POSITION);
         requireRange("prompt size", promptSize, 0, first);
         int needed = sampling.needsHistory() ? first : 0;
         requireRange("tokens of the history", history.size(), needed, needed);

@@ -1,5 +1,7 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
@@ -12,7 +14,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Signed;
 import shoal.codec.member.Signer;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
 /**
@@ -50,7 +51,7 @@ public record Claim(
      */
     public record Help(NodeId node, int positions, boolean exact) {
         public Help {
-            requireRange("positions of a helper", positions, 1, Frame.Activation.MAX_POSITION);
+            requireRange("positions of a helper", positions, 1, BatchFrame.Activation.MAX_POSITION);
         }
     }
 
@@ -58,7 +59,7 @@ public record Claim(
         helpers = List.copyOf(helpers);
         requireRange("helpers", helpers.size(), 0, MAX_HELPERS);
         helpers.forEach(help -> requireRange("positions of a helper", help.positions(), 1, length));
-        requireRange("positions of a claim", length, 1, Frame.Activation.MAX_POSITION);
+        requireRange("positions of a claim", length, 1, BatchFrame.Activation.MAX_POSITION);
     }
 
     /** The claim of a node that computed alone. */
@@ -89,7 +90,7 @@ public record Claim(
     /** @param hash of the whole {@link Choosing} */
     public record Choice(int first, SamplingState state, Hash256 hash) {
         public Choice {
-            requireRange("first chosen position", first, 1, Frame.Activation.MAX_POSITION);
+            requireRange("first chosen position", first, 1, BatchFrame.Activation.MAX_POSITION);
         }
     }
 

@@ -1,5 +1,9 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +41,7 @@ public record Receipt(
         List<Leg> legs) {
     public Receipt {
         Bounds.requireText("model name", model, Frame.MAX_TEXT_BYTES);
-        Bounds.requireRange("prompt tokens", promptTokens.size(), 1, Frame.Activation.MAX_POSITION);
+        Bounds.requireRange("prompt tokens", promptTokens.size(), 1, BatchFrame.Activation.MAX_POSITION);
         promptTokens = List.copyOf(promptTokens);
         tokens = List.copyOf(tokens);
         legs = List.copyOf(legs);
@@ -47,7 +51,7 @@ public record Receipt(
     public record Leg(int first, int last, List<Share> stages) {
         public Leg {
             Bounds.requireRange("first position of a leg", first, 1, last);
-            Bounds.requireRange("stages", stages.size(), 1, Frame.GenerationStarted.MAX_STAGES);
+            Bounds.requireRange("stages", stages.size(), 1, GenerationFrame.GenerationStarted.MAX_STAGES);
             stages = List.copyOf(stages);
         }
     }

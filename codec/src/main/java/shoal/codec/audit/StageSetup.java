@@ -1,5 +1,7 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
@@ -10,7 +12,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.Varint;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
 
 /**
  * Everything beside its input that decides the bits of a stage's output.
@@ -35,7 +36,7 @@ public record StageSetup(
     private static final int MAX_CACHE_BYTES = 16;
 
     public StageSetup {
-        requireText("order", order, Frame.KeyValues.MAX_ORDER_BYTES);
+        requireText("order", order, KvCacheFrame.KeyValues.MAX_ORDER_BYTES);
         requireText("cache", cache, MAX_CACHE_BYTES);
         requireRange("context length", contextLength, 1, Integer.MAX_VALUE);
     }
@@ -65,7 +66,7 @@ public record StageSetup(
                 in.readHash("model"),
                 in.readHash("file"),
                 AuditFieldCodec.readLayers(in),
-                in.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
+                in.readText("order", KvCacheFrame.KeyValues.MAX_ORDER_BYTES),
                 in.readText("cache", MAX_CACHE_BYTES),
                 in.readInt("context length"),
                 ActivationType.ofNumber(in.readVarint("input", 0, Varint.MAX)),

@@ -1,12 +1,13 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.SessionToken;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
 /**
@@ -62,7 +63,7 @@ public final class Transcript {
      * @param before the state with which it was chosen
      * @param choosing how tokens are chosen from this one on; asked only if it does not continue the earlier ones
      */
-    public void chose(Frame.SampledToken token, Hash256 logits, SamplingState before, Supplier<Choosing> choosing) {
+    public void chose(SessionToken token, Hash256 logits, SamplingState before, Supplier<Choosing> choosing) {
         int index = choice == null ? -1 : token.position() - choice.first();
         if (index <= 0
                 || index > chosen.size()

@@ -1,11 +1,12 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.MembershipFrame;
+
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 /**
  * A coordinator has recomputed a signed claim and found it false. It holds only hashes, so it can be published.
@@ -17,7 +18,7 @@ public record Verdict(SignedClaim lie, Hash256 right, NodeId judge, long epochSe
     private static final int MAX_PATH_BYTES = 4096;
 
     public Verdict {
-        Bounds.requireRange("time", epochSeconds, 0, Frame.RosterNews.MAX_SECONDS);
+        Bounds.requireRange("time", epochSeconds, 0, MembershipFrame.RosterNews.MAX_SECONDS);
         Bounds.requireText("path of the evidence", evidence, MAX_PATH_BYTES);
     }
 

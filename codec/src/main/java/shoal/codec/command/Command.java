@@ -1,5 +1,9 @@
 package shoal.codec.command;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 import static shoal.codec.base.Bounds.requireText;
 
@@ -15,7 +19,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;
@@ -169,9 +172,9 @@ public sealed interface Command {
         public static final String TASK_TYPE = "ai_inference";
 
         public ExecuteTask {
-            requireRange("stage", stage, 0, Frame.GenerationStarted.MAX_STAGES - 1);
+            requireRange("stage", stage, 0, GenerationFrame.GenerationStarted.MAX_STAGES - 1);
             requireRange("shard_id", shardId, 0, MAX_SHARD_ID);
-            requireRange("context_length", contextLength, 1, Frame.Activation.MAX_POSITION);
+            requireRange("context_length", contextLength, 1, BatchFrame.Activation.MAX_POSITION);
         }
 
         public boolean isCoordinator(NodeId peer) {

@@ -1,5 +1,7 @@
 package shoal.codec.command;
 
+import shoal.codec.wire.FileEntry;
+
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,7 +19,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.Urgency;
@@ -545,7 +546,7 @@ public final class EnvelopeCodec {
         }
     }
 
-    private static void putFile(ObjectNode params, String key, Frame.@Nullable FileEntry file) {
+    private static void putFile(ObjectNode params, String key, @Nullable FileEntry file) {
         if (file != null) {
             params.putObject(key)
                     .put("info_hash", file.infoHash().toHex())
@@ -939,10 +940,10 @@ public final class EnvelopeCodec {
             return has(key) ? hash(key) : null;
         }
 
-        Frame.@Nullable FileEntry fileOrNull(String key) {
+        @Nullable FileEntry fileOrNull(String key) {
             Fields file = objectOrEmpty(key);
             return has(key)
-                    ? new Frame.FileEntry(
+                    ? new FileEntry(
                             file.hash("info_hash"), file.hash("pieces_root"), file.text("name"), file.longValue("size"))
                     : null;
         }

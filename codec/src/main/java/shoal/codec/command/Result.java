@@ -1,5 +1,7 @@
 package shoal.codec.command;
 
+import shoal.codec.wire.BatchFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.List;
@@ -11,7 +13,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertShare;
-import shoal.codec.wire.Frame;
 
 /** What a machine answers when it has done as asked. */
 public sealed interface Result {
@@ -315,7 +316,7 @@ public sealed interface Result {
             requireRange("nanos per position", nanosPerPosition, 0, Long.MAX_VALUE);
             positions
                     .values()
-                    .forEach(count -> requireRange("copied positions", count, 1, Frame.Activation.MAX_POSITION));
+                    .forEach(count -> requireRange("copied positions", count, 1, BatchFrame.Activation.MAX_POSITION));
             positions = Map.copyOf(positions);
         }
     }

@@ -1,5 +1,9 @@
 package shoal.codec.dht;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -335,7 +339,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             }
             case Received(NodeId from, List<Endpoint> endpoints, long requestId, Frame request) -> {
                 effects.add(new Respond(requestId, answer(request, from)));
-                heardFrom(from, endpoints, request instanceof Frame.Ping);
+                heardFrom(from, endpoints, request instanceof DhtFrame.Ping);
             }
             case Remembered(List<Contact> contacts) -> remembered = contacts;
             case Answered(long requestId, NodeId from, Frame response) -> answered(requestId, from, response);
@@ -384,12 +388,12 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
 
     private Frame answer(Frame request, NodeId from) {
         return switch (request) {
-            case Frame.Ping() -> new Frame.Pong();
-            case Frame.FindNode(Hash256 target) -> new Frame.Nodes(closestFor(target, from));
-            case Frame.FindProviders(Hash256 key) ->
-                new Frame.Providers(store.find(key, nowSeconds(), Frame.MAX_RECORDS, random), closestFor(key, from));
-            case Frame.AddProvider(SignedRecord record) -> new Frame.ProviderAdded(store.add(record, nowSeconds()));
-            case Frame other -> new Frame.Refused(ErrorCode.UNSUPPORTED, "the DHT does not answer " + other.type());
+            case DhtFrame.Ping() -> new DhtFrame.Pong();
+            case DhtFrame.FindNode(Hash256 target) -> new DhtFrame.Nodes(closestFor(target, from));
+            case DhtFrame.FindProviders(Hash256 key) ->
+                new DhtFrame.Providers(store.find(key, nowSeconds(), Frame.MAX_RECORDS, random), closestFor(key, from));
+            case DhtFrame.AddProvider(SignedRecord record) -> new DhtFrame.ProviderAdded(store.add(record, nowSeconds()));
+            case Frame other -> new ConnectionFrame.Refused(ErrorCode.UNSUPPORTED, "the DHT does not answer " + other.type());
         };
     }
 
@@ -426,7 +430,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         if (table.isServer.test(contact.id())
                 && checkedForLife.size() < MAX_LIFE_CHECKS
                 && checkedForLife.add(contact.id())) {
-            ask(contact, new Frame.Ping(), new LifeCheck());
+            ask(contact, new DhtFrame.Ping(), new LifeCheck());
         }
     }
 
@@ -462,11 +466,11 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             case Join() -> joinAnswered(contact, response, question.contact != null);
             case LifeCheck() -> checkedForLife.remove(from);
             case Store(Telling telling) ->
-                stored(telling, response instanceof Frame.ProviderAdded(boolean kept) && kept);
+                stored(telling, response instanceof DhtFrame.ProviderAdded(boolean kept) && kept);
             case Step(Operation operation) -> {
                 List<Contact> closer = switch (response) {
-                    case Frame.Nodes(List<Contact> contacts) -> contacts;
-                    case Frame.Providers(List<SignedRecord> records, List<Contact> contacts) -> {
+                    case DhtFrame.Nodes(List<Contact> contacts) -> contacts;
+                    case DhtFrame.Providers(List<SignedRecord> records, List<Contact> contacts) -> {
                         if (operation.goal instanceof ProviderQuery query && operations.contains(operation)) {
                             found(query, records);
                         }
@@ -539,8 +543,8 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             switch (effect) {
                 case DhtLookup.Ask(Contact contact) -> {
                     Frame question = operation.goal instanceof ProviderQuery
-                            ? new Frame.FindProviders(operation.lookup.target())
-                            : new Frame.FindNode(operation.lookup.target());
+                            ? new DhtFrame.FindProviders(operation.lookup.target())
+                            : new DhtFrame.FindNode(operation.lookup.target());
                     ask(contact, question, new Step(operation));
                 }
                 case DhtLookup.Done(List<Contact> closest) -> {
@@ -678,7 +682,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         if (own != null) {
             for (Contact contact : closest) {
                 telling.open++;
-                ask(contact, new Frame.AddProvider(own), new Store(telling));
+                ask(contact, new DhtFrame.AddProvider(own), new Store(telling));
             }
         }
         if (telling.open == 0) {
@@ -724,7 +728,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
             SignedRecord withdrawal = sign(key, new byte[0], 0);
             store.add(withdrawal, nowSeconds());
             for (Contact contact : table.closest(key, KBucket.K)) {
-                ask(contact, new Frame.AddProvider(withdrawal), new Store(null));
+                ask(contact, new DhtFrame.AddProvider(withdrawal), new Store(null));
             }
         }
     }
@@ -757,7 +761,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
                 boolean wanted = weAreClosest || provider.equals(self);
                 if (wanted && !provider.equals(newcomer.id()) && handed < MAX_HANDED_OVER) {
                     handed++;
-                    ask(newcomer, new Frame.AddProvider(signed), new Store(null));
+                    ask(newcomer, new DhtFrame.AddProvider(signed), new Store(null));
                 }
             }
         }
@@ -788,7 +792,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         boolean isAsked =
                 !contact.id().equals(self) && table.isServer.test(contact.id()) && askedToJoin.add(contact.id());
         if (isAsked) {
-            ask(contact, new Frame.FindNode(self.hash()), new Join());
+            ask(contact, new DhtFrame.FindNode(self.hash()), new Join());
         }
         return isAsked;
     }
@@ -796,7 +800,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
     private void askEndpoint(Endpoint endpoint) {
         long id = nextRequestId++;
         pending.put(id, new Pending(null, endpoint, nowNanos + REQUEST_TIMEOUT_NANOS, new Join()));
-        effects.add(new AskEndpoint(id, endpoint, new Frame.FindNode(self.hash())));
+        effects.add(new AskEndpoint(id, endpoint, new DhtFrame.FindNode(self.hash())));
     }
 
     /**
@@ -807,7 +811,7 @@ public final class Dht implements Machine<Dht.Input, Dht.Effect> {
         askedToJoin.remove(contact.id());
         silentSinceJump.removeIf(silent -> silent.id().equals(contact.id()));
         openTries = Math.max(0, openTries - 1);
-        if (!(response instanceof Frame.Nodes(List<Contact> contacts))) {
+        if (!(response instanceof DhtFrame.Nodes(List<Contact> contacts))) {
             openTries++;
             joinFailed();
             return;

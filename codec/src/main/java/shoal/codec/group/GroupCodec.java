@@ -1,5 +1,7 @@
 package shoal.codec.group;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Consumer;
@@ -21,7 +23,7 @@ public final class GroupCodec {
 
     private GroupCodec() {}
 
-    public static Frame.Group write(GroupMessage message) {
+    public static BatchFrame.Group write(GroupMessage message) {
         var out = new ByteWriter();
         switch (message) {
             case GroupMessage.Orders m -> {
@@ -69,7 +71,7 @@ public final class GroupCodec {
             case GroupMessage.Expect m -> out.putByte(12).putHash(m.key());
             case GroupMessage.Rate m -> out.putByte(13).putVarint(m.bitsPerSecond());
         }
-        return new Frame.Group(out.asBuffer());
+        return new BatchFrame.Group(out.asBuffer());
     }
 
     private static void put(ByteWriter out, Assignment group) {
@@ -119,7 +121,7 @@ public final class GroupCodec {
 
     /** @throws MalformedException for another frame, or bytes that are no message */
     public static GroupMessage read(Frame frame) {
-        if (!(frame instanceof Frame.Group(ByteBuffer bytes))) {
+        if (!(frame instanceof BatchFrame.Group(ByteBuffer bytes))) {
             throw new MalformedException("a group's stream carries GROUP, not " + frame.type());
         }
         try {

@@ -1,5 +1,9 @@
 package shoal.codec.kept;
 
+import shoal.codec.wire.ProxyFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.OptionalLong;
@@ -10,7 +14,6 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Roster;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameDecoder;
 import shoal.codec.wire.Progress;
 
@@ -96,12 +99,12 @@ public sealed interface AnswerReplicationRequest {
 
     private static AnswerTranscript.Delta readDelta(ByteCursor in) {
         Supplier<Integer> number = () -> (int) in.readVarint("a number", 0, Integer.MAX_VALUE);
-        Supplier<String> text = () -> in.readText("a text", Frame.DoorAsk.MAX_BODY_BYTES);
+        Supplier<String> text = () -> in.readText("a text", ProxyFrame.DoorAsk.MAX_BODY_BYTES);
         var from = new AnswerTranscript.Mark(number.get(), number.get(), number.get());
         var question = new AnswerTranscript.Question(
-                text.get(), ByteBuffer.wrap(in.readSizedBytes("a question", Frame.DoorAsk.MAX_BODY_BYTES)));
+                text.get(), ByteBuffer.wrap(in.readSizedBytes("a question", ProxyFrame.DoorAsk.MAX_BODY_BYTES)));
         var growth = new AnswerTranscript.Growth(
-                FrameDecoder.readList(in, "prompt", Frame.Generate.MAX_PROMPT_BYTES, 1, number),
+                FrameDecoder.readList(in, "prompt", GenerationFrame.Generate.MAX_PROMPT_BYTES, 1, number),
                 Progress.read(in),
                 text.get(),
                 text.get(),

@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.Comparator;
 import java.util.Optional;
@@ -117,7 +119,7 @@ public record Act(Hash256 id, Signed signed, long swarm, Hash256 authority, long
                         new NodeId(in.readHash("machine")),
                         MemberFieldCodec.readFlag(in, "stays a member"),
                         Set.copyOf(MemberFieldCodec.readList(in, "acts", MAX_ACTS, () -> in.readHash("act"))),
-                        Optional.of(in.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES))
+                        Optional.of(in.readSizedBytes("roster", MembershipFrame.RosterNews.MAX_BYTES))
                                 .filter(bytes -> bytes.length > 0)
                                 .map(bytes -> Signed.parse(ByteBuffer.wrap(bytes)))
                                 .orElse(null));

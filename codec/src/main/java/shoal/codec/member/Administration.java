@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -15,7 +17,6 @@ import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /**
@@ -23,7 +24,7 @@ import shoal.codec.wire.Right;
  * same result, in whatever order those came and whatever their clocks say. docs/internals/FORMATS.md has the rules.
  */
 public final class Administration {
-    private static final int MAX_BYTES = Frame.RosterNews.MAX_BYTES * 3 / 4;
+    private static final int MAX_BYTES = MembershipFrame.RosterNews.MAX_BYTES * 3 / 4;
 
     /** The rest is for removals, and for what is done elsewhere meanwhile. */
     private static final int OWN_PART = 4;

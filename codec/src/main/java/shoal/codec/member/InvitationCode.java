@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -15,7 +17,6 @@ import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 /**
  * What a person types to join: whose swarm it is, a secret ticket, and where to ask. The signed {@link Invitation} stays with the
@@ -25,7 +26,7 @@ import shoal.codec.wire.Frame;
  */
 public record InvitationCode(ByteBuffer owner, ByteBuffer ticket, List<Endpoint> addresses, List<Endpoint> relays) {
     public static final int OWNER_BYTES = 10;
-    public static final int TICKET_BYTES = Frame.Redeem.TICKET_BYTES;
+    public static final int TICKET_BYTES = MembershipFrame.Redeem.TICKET_BYTES;
     public static final int USUAL_PORT = 51820;
 
     private static final Pattern START =

@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -13,7 +15,6 @@ import java.util.stream.Stream;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /** The invitations that an owner has given out, oldest first, and the machines that have used them. */
@@ -83,7 +84,7 @@ public record Ledger(List<Entry> entries) {
      * @param serial for a new membership
      * @throws NotAdmittedException with cause and remedy
      */
-    public Redeemed redeem(Frame.Redeem wish, NodeId machine, Roster roster, long nowSeconds, long serial) {
+    public Redeemed redeem(MembershipFrame.Redeem wish, NodeId machine, Roster roster, long nowSeconds, long serial) {
         Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());
         Entry entry = entries.stream()
                 .filter(each -> each.invitation().ticket().equals(ticket))

@@ -1,12 +1,13 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.util.List;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /**
@@ -26,7 +27,7 @@ public record Member(
         boolean canStandBy,
         boolean reachable,
         List<Endpoint> addresses) {
-    public static final int MAX_NAME_BYTES = Frame.Redeem.MAX_NAME_BYTES;
+    public static final int MAX_NAME_BYTES = MembershipFrame.Redeem.MAX_NAME_BYTES;
 
     /** A name has at most this many code points, which leaves room for a numeric suffix. */
     public static final int MAX_NAME_LENGTH = 30;

@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Locale;
@@ -45,7 +47,7 @@ public record Signed(ByteBuffer content, ByteBuffer publicKey, ByteBuffer signat
 
     static Signed read(ByteCursor in) {
         return new Signed(
-                ByteBuffer.wrap(in.readSizedBytes("signed content", Frame.RosterNews.MAX_BYTES)),
+                ByteBuffer.wrap(in.readSizedBytes("signed content", MembershipFrame.RosterNews.MAX_BYTES)),
                 ByteBuffer.wrap(in.readSizedBytes("public key", SignedRecord.MAX_KEY_BYTES)),
                 ByteBuffer.wrap(in.readSizedBytes("signature", SignedRecord.MAX_SIGNATURE_BYTES)));
     }

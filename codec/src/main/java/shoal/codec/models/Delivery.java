@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.ByteCursor;
@@ -35,7 +37,7 @@ public sealed interface Delivery {
         }
     }
 
-    default Frame.Delivery toFrame() {
+    default MembershipFrame.Delivery toFrame() {
         var out = new ByteWriter();
         switch (this) {
             case AskPlan(Hash256 root) -> out.putVarint(0).putHash(root);
@@ -49,12 +51,12 @@ public sealed interface Delivery {
             case Brought(long bytes, long totalBytes) ->
                 out.putVarint(3).putVarint(bytes).putVarint(totalBytes);
         }
-        return new Frame.Delivery(ByteBuffer.wrap(out.toBytes()));
+        return new MembershipFrame.Delivery(ByteBuffer.wrap(out.toBytes()));
     }
 
     /**  @throws MalformedException if the frame is no such message */
     static Delivery of(Frame frame) {
-        if (!(frame instanceof Frame.Delivery(ByteBuffer message))) {
+        if (!(frame instanceof MembershipFrame.Delivery(ByteBuffer message))) {
             throw new MalformedException("frame " + frame.type() + " is no message of a delivery");
         }
         var in = new ByteCursor(message.duplicate());

@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -13,9 +15,8 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.member.Roster;
-import shoal.codec.wire.Frame;
 
-/** What a machine tells of its disk, in a {@link Frame.Models}. */
+/** What a machine tells of its disk, in a {@link MembershipFrame.Models}. */
 public record DiskMessage(
         DiskReport report, DiskIntent intent, @Nullable Attachment attachment) {
     /** Of a machine that has told nothing. */
@@ -134,7 +135,7 @@ public record DiskMessage(
                     new Row(
                             states[(int) in.readVarint("state", 0, states.length - 1)],
                             in.readLong("off since"),
-                            readUpToAttachment(new ByteCursor(in.readSizedBytes("report", Frame.Models.MAX_BYTES)))));
+                            readUpToAttachment(new ByteCursor(in.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)))));
         }
         return rows;
     }

@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.PieceFrame;
+
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -8,7 +10,6 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 
 /**
  * What one machine says of its disk.
@@ -124,8 +125,8 @@ public record DiskReport(long roomBytes, long memoryBytes, List<Held> held, List
                         in,
                         () -> new Held(
                                 in.readHash("root"),
-                                Bitfield.parse(in.readSizedBytes("pieces", Frame.Holding.MAX_BITFIELD_BYTES), (int)
-                                        in.readVarint("piece count", 1, 8L * Frame.Holding.MAX_BITFIELD_BYTES)),
+                                Bitfield.parse(in.readSizedBytes("pieces", PieceFrame.Holding.MAX_BITFIELD_BYTES), (int)
+                                        in.readVarint("piece count", 1, 8L * PieceFrame.Holding.MAX_BITFIELD_BYTES)),
                                 ModelFieldCodec.number(in),
                                 ModelFieldCodec.number(in),
                                 ModelFieldCodec.number(in),

@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -13,7 +15,6 @@ import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 
 /**
@@ -73,7 +74,7 @@ public final class MirrorController implements Machine<MirrorController.Input, M
          *
          * @param surplus the weights, and the projector unless another duty has it. Each member that computes keeps the overlays
          */
-        record Drop(ModelFiles files, List<Frame.FileEntry> surplus) implements Effect {}
+        record Drop(ModelFiles files, List<FileEntry> surplus) implements Effect {}
 
         /** Exchange reports with a machine, and have it look at the plan. */
         record Remind(NodeId machine) implements Effect {}
@@ -165,11 +166,11 @@ public final class MirrorController implements Machine<MirrorController.Input, M
         return mirrored.equals(duties) && (!knowsAll || behind.isEmpty());
     }
 
-    private List<Frame.FileEntry> surplus(CopyPlan plan, ModelFiles files) {
+    private List<FileEntry> surplus(CopyPlan plan, ModelFiles files) {
         Set<Hash256> needed = duties.stream()
                 .flatMap(weights -> plan.model(weights).stream())
                 .flatMap(other -> other.all().stream())
-                .map(Frame.FileEntry::piecesRoot)
+                .map(FileEntry::piecesRoot)
                 .collect(Collectors.toSet());
         return files.with(Overlays.NONE).all().stream()
                 .filter(file -> !needed.contains(file.piecesRoot()))

@@ -12,7 +12,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.WebAddress;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.wire.Frame.FileEntry;
+import shoal.codec.wire.FileEntry;
 import shoal.codec.wire.Overlays;
 
 /**

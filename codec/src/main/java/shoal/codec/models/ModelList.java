@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -15,7 +17,6 @@ import java.util.stream.Stream;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.ModelName;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 
@@ -29,7 +30,7 @@ public record ModelList(List<ModelEntry> entries) {
     /** A member needs this right to change the list. */
     public static final Right TO_CHANGE = Right.COMPUTE;
 
-    public static final int MAX_BYTES = Frame.Models.MAX_BYTES;
+    public static final int MAX_BYTES = MembershipFrame.Models.MAX_BYTES;
 
     private static final Comparator<ModelEntry> NEWER = Comparator.comparingLong(ModelEntry::stamp)
             .thenComparing(ModelEntry::state)

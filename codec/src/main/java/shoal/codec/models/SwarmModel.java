@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
@@ -7,7 +9,6 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ModelName;
 import shoal.codec.gguf.SplitSet;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 
@@ -24,8 +25,8 @@ import shoal.codec.wire.Overlays;
 public record SwarmModel(
         String file,
         ModelPreset preset,
-        Frame.@Nullable FileEntry weights,
-        Frame.@Nullable FileEntry projector,
+        @Nullable FileEntry weights,
+        @Nullable FileEntry projector,
 
         @Nullable ModelFacts facts,
         Instant modified,

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.time.Duration;
@@ -14,7 +16,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Machine;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;
 
 /**
@@ -53,9 +54,9 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         /** The stages, or the work on the next ones, have made progress. */
         record Advanced() implements Input {}
 
-        record Done(Frame.Embedded result) implements Input {}
+        record Done(EmbeddingFrame.Embedded result) implements Input {}
 
-        record Failed(Frame.EmbedFailed failure) implements Input {}
+        record Failed(EmbeddingFrame.EmbedFailed failure) implements Input {}
 
         record Tick() implements Input {}
     }
@@ -63,7 +64,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     /** An action for the driver. Each request ends with one Finish or one Fail. */
     public sealed interface Effect {
         /** To the first stage. */
-        record Send(Frame.Embed batch) implements Effect {}
+        record Send(EmbeddingFrame.Embed batch) implements Effect {}
 
         record Finish(long request, List<float[]> vectors) implements Effect {}
 
@@ -103,9 +104,9 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
                 stages = ready;
             }
             case Input.Lost(String message) -> lose(message, nowNanos);
-            case Input.Done(Frame.Embedded result) ->
+            case Input.Done(EmbeddingFrame.Embedded result) ->
                 answered(result.epoch(), result.batch(), nowNanos).ifPresent(sent -> collect(sent, result.vectors()));
-            case Input.Failed(Frame.EmbedFailed failure) ->
+            case Input.Failed(EmbeddingFrame.EmbedFailed failure) ->
                 answered(failure.epoch(), failure.batch(), nowNanos).ifPresent(sent -> failed(sent, failure));
             case Input.Advanced() -> changedNanos = nowNanos;
             case Input.Tick() -> expire(nowNanos);
@@ -184,7 +185,7 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
     }
 
     /** Any text of a shared batch may be at fault, so each request gets a try of its own. */
-    private void failed(Sent sent, Frame.EmbedFailed failure) {
+    private void failed(Sent sent, EmbeddingFrame.EmbedFailed failure) {
         for (EmbeddingRequest request : sent.requests) {
             if (sent.requests.size() == 1) {
                 fail(request.id, failure.code(), failure.message());
@@ -264,6 +265,6 @@ public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, Embed
         ByteBuffer ids = ByteBuffer.allocate(head.tokenCount() * Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
         texts.forEach(ids.asIntBuffer()::put);
         underWay.put(head.number(), new Sent(batched, firstText, head));
-        effects.add(new Effect.Send(new Frame.Embed(head, ids)));
+        effects.add(new Effect.Send(new EmbeddingFrame.Embed(head, ids)));
     }
 }

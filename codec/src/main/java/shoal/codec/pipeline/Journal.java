@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.JournalFrame;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -31,34 +33,34 @@ public final class Journal {
 
     private final Map<String, Answer> answers = new LinkedHashMap<>();
     private final Map<NodeId, Long> heardBy = new HashMap<>();
-    private Frame.@Nullable JournalPlaced placed;
+    private JournalFrame.@Nullable JournalPlaced placed;
     private long tokens;
     private long written;
     private long changed;
 
     /** One answer. */
     public static final class Answer {
-        private final Frame.JournalBegun begun;
-        private final List<Frame.JournalToken> tokens = new ArrayList<>();
-        private Frame.@Nullable JournalEnded ended;
+        private final JournalFrame.JournalBegun begun;
+        private final List<JournalFrame.JournalToken> tokens = new ArrayList<>();
+        private JournalFrame.@Nullable JournalEnded ended;
         private boolean mixed;
         /** Whether a coordinator that no longer follows this journal may stream the answer, or may have done so. */
         private boolean forsaken;
 
-        private Answer(Frame.JournalBegun begun) {
+        private Answer(JournalFrame.JournalBegun begun) {
             this.begun = begun;
         }
 
-        public Frame.JournalBegun begun() {
+        public JournalFrame.JournalBegun begun() {
             return begun;
         }
 
-        public List<Frame.JournalToken> tokens() {
+        public List<JournalFrame.JournalToken> tokens() {
             return List.copyOf(tokens);
         }
 
         /** Null while it is under way. */
-        public Frame.@Nullable JournalEnded ended() {
+        public JournalFrame.@Nullable JournalEnded ended() {
             return ended;
         }
 
@@ -90,8 +92,8 @@ public final class Journal {
     public List<String> write(Frame frame) {
         List<String> over = List.of();
         switch (frame) {
-            case Frame.JournalPlaced now -> over = place(now);
-            case Frame.JournalBegun begun -> {
+            case JournalFrame.JournalPlaced now -> over = place(now);
+            case JournalFrame.JournalBegun begun -> {
                 forget(begun.id());
                 if (answers.size() >= MAX_ANSWERS || tokens + begun.prompt().size() + begun.maxTokens() > MAX_TOKENS) {
                     throw new MalformedException("a journal has " + answers.size() + " answers with " + tokens
@@ -100,7 +102,7 @@ public final class Journal {
                 answers.put(begun.id(), new Answer(begun));
                 tokens += begun.prompt().size();
             }
-            case Frame.JournalToken token -> {
+            case JournalFrame.JournalToken token -> {
                 Answer answer = answers.get(token.id());
                 if (answer != null && answer.ended == null) {
                     if (answer.tokens.size() >= answer.begun.maxTokens()) {
@@ -111,7 +113,7 @@ public final class Journal {
                     tokens++;
                 }
             }
-            case Frame.JournalEnded ended -> end(ended);
+            case JournalFrame.JournalEnded ended -> end(ended);
             default -> throw new MalformedException(frame.type() + " is nothing for a journal");
         }
         written++;
@@ -123,8 +125,8 @@ public final class Journal {
         return answers.size() < MAX_ANSWERS && tokens + promptTokens + maxTokens <= MAX_TOKENS;
     }
 
-    private List<String> place(Frame.JournalPlaced now) {
-        Frame.JournalPlaced before = placed;
+    private List<String> place(JournalFrame.JournalPlaced now) {
+        JournalFrame.JournalPlaced before = placed;
         placed = now;
         if (before == null || before.order().equals(now.order())) {
             return List.of();
@@ -140,7 +142,7 @@ public final class Journal {
         return over;
     }
 
-    private void end(Frame.JournalEnded ended) {
+    private void end(JournalFrame.JournalEnded ended) {
         Answer answer = answers.get(ended.id());
         if (answer == null) {
             return;
@@ -192,7 +194,7 @@ public final class Journal {
     }
 
     /** Returns the placement and its summation order, or null before they are known. */
-    public Frame.@Nullable JournalPlaced placed() {
+    public JournalFrame.@Nullable JournalPlaced placed() {
         return placed;
     }
 

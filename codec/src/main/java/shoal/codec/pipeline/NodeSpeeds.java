@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.StageEntry;
+
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -10,7 +12,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 /**
  * The one table of how fast each node is with one model: for a step, for a token, and on its link. The nodes' probes give the first
@@ -160,10 +161,10 @@ public final class NodeSpeeds {
     }
 
     /** A micro-batch has passed these stages. */
-    public void computed(List<Frame.StageEntry> stages, Batch batch, List<Integer> busyMicros, long nowNanos) {
+    public void computed(List<StageEntry> stages, Batch batch, List<Integer> busyMicros, long nowNanos) {
         var samples = new LinkedHashMap<NodeId, Sample>();
         for (int index = 0; index < busyMicros.size(); index++) {
-            Frame.StageEntry stage = stages.get(index);
+            StageEntry stage = stages.get(index);
             Sample sample = samples.computeIfAbsent(stage.node(), _ -> new Sample());
             double head = work.headBytes(stage.layers());
             sample.stepBytes += work.bytes(stage.layers()) + (batch.sampled > 0 ? head : 0);
@@ -306,12 +307,12 @@ public final class NodeSpeeds {
     }
 
     /** The recent speed of these stages together. */
-    public PipelineSpeed of(List<Frame.StageEntry> stages, double linkMicros) {
+    public PipelineSpeed of(List<StageEntry> stages, double linkMicros) {
         var byNode = new HashMap<NodeId, Double>();
         double step = 0;
         double token = 0;
         double slowest = 0;
-        for (Frame.StageEntry stage : stages) {
+        for (StageEntry stage : stages) {
             Speed speed = recent(stage.node());
             double bytes = work.bytes(stage.layers());
             step += bytes * speed.stepNanos + work.headBytes(stage.layers()) * (speed.stepNanos + speed.tokenNanos);

@@ -1,12 +1,13 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.StageEntry;
+
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 /**
  * Models the cost of a micro-batch in each stage and in the slowest one, and the least time spent on the links between
@@ -17,14 +18,14 @@ final class PipelineCostModel {
     private static final int WINDOW = 64;
 
     /** Until the stages are named, they count as one machine of an assumed speed. */
-    private static final List<Frame.StageEntry> UNNAMED =
-            List.of(new Frame.StageEntry(new NodeId(Hash256.ZERO), new LayerRange(0, 0)));
+    private static final List<StageEntry> UNNAMED =
+            List.of(new StageEntry(new NodeId(Hash256.ZERO), new LayerRange(0, 0)));
 
     /** Whether the other pipelines have so many requests too that this one counts as crowded. */
     BooleanSupplier isSwarmCrowded = () -> false;
 
     private NodeSpeeds speeds = new NodeSpeeds();
-    private List<Frame.StageEntry> named = List.of();
+    private List<StageEntry> named = List.of();
     private int machines;
 
     private final LinearCostModel slowest = new LinearCostModel();
@@ -75,10 +76,10 @@ final class PipelineCostModel {
         return seen >= ENOUGH;
     }
 
-    void runsOn(List<Frame.StageEntry> entries, NodeSpeeds table) {
+    void runsOn(List<StageEntry> entries, NodeSpeeds table) {
         named = entries;
         speeds = table;
-        machines = (int) entries.stream().map(Frame.StageEntry::node).distinct().count();
+        machines = (int) entries.stream().map(StageEntry::node).distinct().count();
     }
 
     /** The machines that so many stages lie on. A machine computes its stages in turn, so they add no parallelism. */

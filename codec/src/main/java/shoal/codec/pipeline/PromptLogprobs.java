@@ -1,8 +1,9 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.SessionToken;
+
 import java.util.ArrayList;
 import java.util.List;
-import shoal.codec.wire.Frame;
 
 /**
  * The log probabilities of a prompt's tokens, from the second on, as far as the last stage has reported them. They
@@ -17,7 +18,7 @@ final class PromptLogprobs {
 
     private final int wanted;
     private final int alternatives;
-    private final List<Frame.SampledToken> scores = new ArrayList<>();
+    private final List<SessionToken> scores = new ArrayList<>();
 
     PromptLogprobs(Scheduler.Request request) {
         wanted = request.scorePrompt() ? request.promptSize() - 1 : 0;
@@ -34,7 +35,7 @@ final class PromptLogprobs {
     }
 
     /** Ignores a score that it has already, as after a failover. */
-    void add(Frame.SampledToken score) {
+    void add(SessionToken score) {
         if (score.position() == scores.size() + 1) {
             scores.add(score);
         }
@@ -52,7 +53,7 @@ final class PromptLogprobs {
         }
     }
 
-    List<Frame.SampledToken> all() {
+    List<SessionToken> all() {
         return List.copyOf(scores);
     }
 

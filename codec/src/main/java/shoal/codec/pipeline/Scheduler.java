@@ -1,5 +1,13 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
+import shoal.codec.wire.StopReason;
+
+import shoal.codec.wire.GenerationFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.time.Duration;
@@ -96,8 +104,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             List<PictureSpan> pictures) {
         public Request {
             requireRange("prompt tokens", promptSize, 1, tokens.size());
-            requireRange("tokens", tokens.size(), promptSize, Frame.Activation.MAX_POSITION);
-            requireRange("max tokens", maxTokens, 1 + tokens.size() - promptSize, Frame.Generate.MAX_TOKENS);
+            requireRange("tokens", tokens.size(), promptSize, BatchFrame.Activation.MAX_POSITION);
+            requireRange("max tokens", maxTokens, 1 + tokens.size() - promptSize, GenerationFrame.Generate.MAX_TOKENS);
             if (session == CANARY) {
                 throw new IllegalArgumentException("session is 0, allowed is any other number");
             }
@@ -270,9 +278,9 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         /** A stage, or the link to it, is gone. */
         record Lost(String message) implements Input {}
 
-        record Done(Frame.TokensSampled result) implements Input {}
+        record Done(BatchFrame.TokensSampled result) implements Input {}
 
-        record Failed(Frame.StageFailed failure) implements Input {}
+        record Failed(BatchFrame.StageFailed failure) implements Input {}
 
         /** The experts of a sequence that a stage has set aside have come. */
         record Resume(long session) implements Input {}
@@ -304,10 +312,10 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         record Send(Frame frame) implements Effect {}
 
         /** Ask the stage that the frame names to replay its log. */
-        record SendAgain(Frame.Replay replay) implements Effect {}
+        record SendAgain(BatchFrame.Replay replay) implements Effect {}
 
         /** Send a release to every stage. */
-        record Release(Frame.Release release) implements Effect {}
+        record Release(BatchFrame.Release release) implements Effect {}
 
         /**
          * Comes once, before a generation's first token, if its prompt is scored or {@link #reportingCacheHits} applies.
@@ -315,7 +323,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
          * @param cached first tokens of the prompt whose keys and values were reused
          * @param scores of each token of the prompt but the first, if they were asked for
          */
-        record PromptRead(long session, int cached, List<Frame.SampledToken> scores) implements Effect {}
+        record PromptRead(long session, int cached, List<SessionToken> scores) implements Effect {}
 
         /**
          * Ask for draft tokens, if {@link #withDraftModel} or {@link #draftingFrom} applies. The driver must answer with
@@ -332,7 +340,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         record Emit(long session, int token, float logProbability, List<TokenLogprob> top, SamplingState state)
                 implements Effect {}
 
-        record Finish(long session, Frame.StopReason reason) implements Effect {}
+        record Finish(long session, StopReason reason) implements Effect {}
 
         record Fail(long session, ErrorCode code, String message) implements Effect {}
 
@@ -615,8 +623,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.DropKept() -> admitted.dropKept(_ -> true);
             case Input.Ready ready -> ready(ready, nowNanos);
             case Input.Lost(String message) -> lost(message, nowNanos);
-            case Input.Done(Frame.TokensSampled result) -> done(result, nowNanos);
-            case Input.Failed(Frame.StageFailed failure) -> failed(failure, nowNanos);
+            case Input.Done(BatchFrame.TokensSampled result) -> done(result, nowNanos);
+            case Input.Failed(BatchFrame.StageFailed failure) -> failed(failure, nowNanos);
             case Input.Resume(long session) -> {
                 Sequence sequence = sequences.get(session);
                 if (sequence != null) {
@@ -626,7 +634,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             case Input.Enough(long session) -> {
                 Sequence sequence = sequences.get(session);
                 if (sequence != null) {
-                    finish(sequence, Frame.StopReason.STOP);
+                    finish(sequence, StopReason.STOP);
                 }
             }
             case Input.Cancel(long session) -> {
@@ -719,7 +727,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    private void finish(Sequence sequence, Frame.StopReason reason) {
+    private void finish(Sequence sequence, StopReason reason) {
         sequence.whole = true;
         end(sequence);
         news.add(new Effect.Finish(sequence.id(), reason));
@@ -882,7 +890,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     // ----------------------------------------------------------------------------------------------- results
 
-    private void done(Frame.TokensSampled result, long nowNanos) {
+    private void done(BatchFrame.TokensSampled result, long nowNanos) {
         MicroBatch batch = result.epoch().equals(epoch) ? underWay.remove(result.microBatch()) : null;
         if (batch == null) {
             return; // The result is a duplicate, or from an older epoch.
@@ -899,8 +907,8 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             return;
         }
         learn(batch, result, nowNanos);
-        Map<Long, List<Frame.SampledToken>> sampled = new HashMap<>();
-        for (Frame.SampledToken token : result.tokens()) {
+        Map<Long, List<SessionToken>> sampled = new HashMap<>();
+        for (SessionToken token : result.tokens()) {
             sampled.computeIfAbsent(token.session(), _ -> new ArrayList<>()).add(token);
         }
         for (int i = 0; i < batch.slices.size(); i++) {
@@ -912,7 +920,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
             } else if (batch.runsAhead()) {
                 ranAhead(batch, result.tokens());
             } else {
-                List<Frame.SampledToken> tokens = sampled.getOrDefault(slice.session(), List.of());
+                List<SessionToken> tokens = sampled.getOrDefault(slice.session(), List.of());
 
                 computed(sequence, slice, tokens);
                 speculation.guessedByBlock(sequence, result.guesses());
@@ -922,7 +930,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     /** Takes a speculative slice's result, which counts only if all earlier drafts have returned and were accepted. */
-    private void ranAhead(MicroBatch batch, List<Frame.SampledToken> tokens) {
+    private void ranAhead(MicroBatch batch, List<SessionToken> tokens) {
         Sequence sequence = batch.sequences.getFirst();
         Slice slice = batch.slices.getFirst();
         if (!sequence.ahead.isBack(batch.line) || sequence.over) {
@@ -954,7 +962,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         admitted.settle(sequence);
     }
 
-    private void learn(MicroBatch batch, Frame.TokensSampled result, long nowNanos) {
+    private void learn(MicroBatch batch, BatchFrame.TokensSampled result, long nowNanos) {
         if (batch.refill != null || result.busyMicros().size() != stages) {
             return;
         }
@@ -985,7 +993,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    private void computed(Sequence sequence, Slice slice, List<Frame.SampledToken> tokens) {
+    private void computed(Sequence sequence, Slice slice, List<SessionToken> tokens) {
         if (slice.firstPosition() != sequence.computed) {
             return; // An earlier chunk has failed.
         }
@@ -1018,7 +1026,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         }
     }
 
-    private void scored(Sequence sequence, Slice slice, List<Frame.SampledToken> scores) {
+    private void scored(Sequence sequence, Slice slice, List<SessionToken> scores) {
         boolean fit = scores.size() == slice.tokenCount();
         for (int i = 0; fit && i < scores.size(); i++) {
             int position = slice.firstPosition() + 1 + i;
@@ -1035,7 +1043,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
     }
 
     /** Returns how many draft tokens the last stage confirmed, or -1 if the token after them is missing. */
-    private static int rightlyDrafted(Sequence sequence, Slice slice, List<Frame.SampledToken> tokens) {
+    private static int rightlyDrafted(Sequence sequence, Slice slice, List<SessionToken> tokens) {
         for (int i = 0; i < tokens.size(); i++) {
             if (tokens.get(i).position() != sequence.size() + i) {
                 return -1;
@@ -1048,12 +1056,12 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         return -1;
     }
 
-    private void take(Sequence sequence, Frame.SampledToken sampled) {
+    private void take(Sequence sequence, SessionToken sampled) {
         if (sequence.generated() == 0 && (sequence.cached > 0 || sequence.request.scorePrompt())) {
             news.add(new Effect.PromptRead(sequence.id(), sequence.cached, sequence.scores.all()));
         }
         if (sequence.request.endTokens().contains(sampled.token())) {
-            finish(sequence, Frame.StopReason.EOS);
+            finish(sequence, StopReason.EOS);
             return;
         }
         sequence.add(sampled.token());
@@ -1064,11 +1072,11 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
         boolean isAtEnd = sequence.size() >= traits.contextLength()
                 && traits.contextLength() <= room() - KvPagePool.PAGE_POSITIONS;
         if (sequence.generated() == sequence.request.maxTokens() || isAtEnd) {
-            finish(sequence, Frame.StopReason.LENGTH);
+            finish(sequence, StopReason.LENGTH);
         }
     }
 
-    private void failed(Frame.StageFailed failure, long nowNanos) {
+    private void failed(BatchFrame.StageFailed failure, long nowNanos) {
         Epoch now = epoch;
         if (now == null || !failure.epoch().equals(now) || state == State.DOWN) {
             return;
@@ -1217,7 +1225,7 @@ public final class Scheduler implements Machine<Scheduler.Input, Scheduler.Effec
 
     private void giveUp(Sequence sequence) {
         if (sequence.generated() > 0 && sequence.size() == room() + 1) {
-            finish(sequence, Frame.StopReason.LENGTH); // It has filled the context, as any answer may.
+            finish(sequence, StopReason.LENGTH); // It has filled the context, as any answer may.
         } else {
             fail(
                     sequence,

@@ -1,9 +1,10 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.StageEntry;
+
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.wire.Frame;
 
 /** A scheduler's load, as the balancing of requests among replicas sees it. */
 public interface SchedulerLoad {
@@ -56,7 +57,7 @@ public interface SchedulerLoad {
     Reuse reuse(Scheduler.Request request);
 
     /** Names the stages, and the table that their times go to. */
-    void runsOn(List<Frame.StageEntry> stages, NodeSpeeds speeds);
+    void runsOn(List<StageEntry> stages, NodeSpeeds speeds);
 
     PipelineSpeed speed();
 

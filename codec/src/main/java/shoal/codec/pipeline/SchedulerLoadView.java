@@ -1,11 +1,12 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.StageEntry;
+
 import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.wire.Frame;
 
 /** Reads a scheduler's {@link SchedulerLoad} from its table of sequences. */
 final class SchedulerLoadView implements SchedulerLoad {
@@ -110,7 +111,7 @@ final class SchedulerLoadView implements SchedulerLoad {
     }
 
     @Override
-    public void runsOn(List<Frame.StageEntry> stages, NodeSpeeds speeds) {
+    public void runsOn(List<StageEntry> stages, NodeSpeeds speeds) {
         cost.runsOn(stages, speeds);
     }
 

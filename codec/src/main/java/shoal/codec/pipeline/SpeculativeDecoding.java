@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.DraftedTokens;
+
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
@@ -11,7 +13,6 @@ import shoal.codec.draft.LinkCost;
 import shoal.codec.draft.Proposal;
 import shoal.codec.draft.Proposer;
 import shoal.codec.draft.StepCosts;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /** Applies the {@link DraftPolicy} to a scheduler's sequences: it puts the policy's questions to the driver, and drafts into slices. */
@@ -197,8 +198,8 @@ final class SpeculativeDecoding {
     }
 
     /** Takes what the draft block has drafted after the sequence's last token. */
-    void guessedByBlock(Sequence sequence, List<Frame.Guess> ofBatch) {
-        for (Frame.Guess guess : ofBatch) {
+    void guessedByBlock(Sequence sequence, List<DraftedTokens> ofBatch) {
+        for (DraftedTokens guess : ofBatch) {
             if (guess.session() == sequence.id() && sequence.inFlight == 0) {
                 sequence.ahead.draft.clear();
                 policy.offer(

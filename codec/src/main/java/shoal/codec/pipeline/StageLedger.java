@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -8,7 +10,6 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
@@ -133,7 +134,7 @@ public final class StageLedger {
     }
 
     /** Removes and returns the released sequences that no newer micro-batch has touched. */
-    public List<Long> release(Frame.Release release) {
+    public List<Long> release(BatchFrame.Release release) {
         var dropped = new ArrayList<Long>();
         for (long session : release.sessions()) {
             Held known = held.get(session);

@@ -1,5 +1,9 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.LeaseClaim;
+
+import shoal.codec.wire.LivenessFrame;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.ControlPlane;
-import shoal.codec.wire.Frame;
 
 /**
  * Decides, from one coordinator's view, which of a model's coordinators is the primary. A household has no majority to rely on, since a
@@ -68,7 +71,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
         record Found(NodeId node) implements Input {}
 
         /** @param lease whom the node backs */
-        record Reported(NodeId node, Frame.Lease lease) implements Input {}
+        record Reported(NodeId node, LivenessFrame.Lease lease) implements Input {}
 
         /** This machine has slept, which its monotonic clock may not show. */
         record Woke() implements Input {}
@@ -136,7 +139,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
      * @param fresh whether it came since this coordinator began to look or to work
      * @param lease null until it has answered
      */
-    private record Witness(boolean fresh, Frame.@Nullable Lease lease) {}
+    private record Witness(boolean fresh, LivenessFrame.@Nullable Lease lease) {}
 
     /** A primary, as the nodes describe it. The strongest comes first. */
     private record Contender(NodeId id, long backers, boolean settled, int seniority) {
@@ -197,10 +200,10 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     }
 
     /** Returns what the nodes are told with each heartbeat; null unless this is the primary. */
-    public Frame.@Nullable LeaseClaim claim(boolean hasPipeline, long nowNanos) {
+    public @Nullable LeaseClaim claim(boolean hasPipeline, long nowNanos) {
         boolean isAwake = nowNanos >= unsettledUntil && !hasSlept(nowNanos);
         return isWorking()
-                ? new Frame.LeaseClaim(term, seniority, hasPipeline && isAwake, nowNanos < deadUntil ? dead : null)
+                ? new LeaseClaim(term, seniority, hasPipeline && isAwake, nowNanos < deadUntil ? dead : null)
                 : null;
     }
 
@@ -287,7 +290,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
             }
             case Input.Outranked(int theirs) -> outranked(Math.min(theirs, MAX_TERM));
             case Input.Found(NodeId node) -> witnesses.putIfAbsent(node, new Witness(false, null));
-            case Input.Reported(NodeId node, Frame.Lease lease) -> witnesses.put(node, new Witness(true, lease));
+            case Input.Reported(NodeId node, LivenessFrame.Lease lease) -> witnesses.put(node, new Witness(true, lease));
             case Input.Woke(), Input.Tick() -> {}
         }
         if (state == State.LOOKING) {
@@ -316,7 +319,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     /** The primary that the node has heard within its lease, or null. */
     private @Nullable NodeId holder(Witness witness) {
-        Frame.Lease lease = witness.lease();
+        LivenessFrame.Lease lease = witness.lease();
         NodeId holder = lease == null ? null : lease.holder();
         return lease != null
                         && holder != null
@@ -440,7 +443,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
 
     private @Nullable Contender contender(Witness witness, Map<NodeId, Long> backers) {
         NodeId holder = holder(witness);
-        Frame.Lease lease = witness.lease();
+        LivenessFrame.Lease lease = witness.lease();
         return holder == null || lease == null
                 ? null
                 : new Contender(holder, backers.getOrDefault(holder, 0L), lease.settled(), lease.seniority());
@@ -449,7 +452,7 @@ public final class Succession implements Machine<Succession.Input, Succession.Ef
     private int fence(Predicate<Witness> counts) {
         int fence = 0;
         for (Witness witness : witnesses.values()) {
-            if (witness.lease() instanceof Frame.Lease lease && lease.fence() > fence && counts.test(witness)) {
+            if (witness.lease() instanceof LivenessFrame.Lease lease && lease.fence() > fence && counts.test(witness)) {
                 fence = lease.fence();
             }
         }

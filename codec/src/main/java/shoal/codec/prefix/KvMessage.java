@@ -1,5 +1,9 @@
 package shoal.codec.prefix;
 
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -20,7 +24,7 @@ public sealed interface KvMessage {
      *
      * @param scope whose conversation it is: a person's, or empty for all who are no person
      */
-    record Scoped(String scope, Frame.Prefix question) implements KvMessage {}
+    record Scoped(String scope, KvCacheFrame.Prefix question) implements KvMessage {}
 
     /** The work on a question has advanced. @param secondsLeft 0 if the node cannot tell */
     record Working(int secondsLeft) implements KvMessage {}
@@ -78,7 +82,7 @@ public sealed interface KvMessage {
         }
     }
 
-    default Frame.Prefix toFrame() {
+    default KvCacheFrame.Prefix toFrame() {
         var out = new ByteWriter();
         switch (this) {
             case Scoped it ->
@@ -113,7 +117,7 @@ public sealed interface KvMessage {
             }
             case TakeRest it -> number(out, 7).putLong(it.ticket()).putVarint(it.from());
         }
-        return new Frame.Prefix(out.asBuffer());
+        return new KvCacheFrame.Prefix(out.asBuffer());
     }
 
     private static ByteWriter number(ByteWriter out, int index) {
@@ -121,12 +125,12 @@ public sealed interface KvMessage {
     }
 
     static boolean isIn(Frame frame) {
-        return frame instanceof Frame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
+        return frame instanceof KvCacheFrame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
     }
 
     /** @throws MalformedException if the frame holds no such message */
     static KvMessage of(Frame frame) {
-        if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
+        if (!(frame instanceof KvCacheFrame.Prefix(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message about KV caches");
         }
         return PrefixFieldCodec.readWhole(message, "a message about KV caches", in -> switch (in.readSlice("message", 1)
@@ -135,7 +139,7 @@ public sealed interface KvMessage {
             case 0 ->
                 new Scoped(
                         PrefixFieldCodec.readText(in, "scope"),
-                        new Frame.Prefix(in.readSlice("question", in.remaining())));
+                        new KvCacheFrame.Prefix(in.readSlice("question", in.remaining())));
             case 1 -> new Working(PrefixFieldCodec.readNumber(in, "seconds"));
             case 2 -> new Renew(in.readHash("pieces root"));
             case 3 ->
@@ -170,9 +174,9 @@ public sealed interface KvMessage {
         List<KvBackupIndex.Key> backups = PrefixFieldCodec.readList(
                 in,
                 "backups",
-                Frame.GenerationStarted.MAX_STAGES,
+                GenerationFrame.GenerationStarted.MAX_STAGES,
                 () -> new KvBackupIndex.Key(source(in), in.readLong("session")));
-        if (!(PageMessage.of(new Frame.Prefix(in.readSlice("append", in.remaining())))
+        if (!(PageMessage.of(new KvCacheFrame.Prefix(in.readSlice("append", in.remaining())))
                 instanceof PageMessage.Append append)) {
             throw new MalformedException("a seed ends with another message than an append");
         }

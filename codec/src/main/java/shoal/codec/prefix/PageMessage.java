@@ -1,5 +1,9 @@
 package shoal.codec.prefix;
 
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -47,7 +51,7 @@ public sealed interface PageMessage {
     /** @param bytesPerSecond for each source; 0 where nothing crossed a link */
     record Done(List<Long> bytesPerSecond) implements PageMessage {}
 
-    default Frame.Prefix toFrame() {
+    default KvCacheFrame.Prefix toFrame() {
         var out = new ByteWriter();
         switch (this) {
             case Offer offer ->
@@ -68,19 +72,19 @@ public sealed interface PageMessage {
             case Done done ->
                 PrefixFieldCodec.putList(out.putByte(FIRST_NUMBER + 4), done.bytesPerSecond(), out::putVarint);
         }
-        return new Frame.Prefix(out.asBuffer());
+        return new KvCacheFrame.Prefix(out.asBuffer());
     }
 
     static boolean isIn(Frame frame) {
-        return frame instanceof Frame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
+        return frame instanceof KvCacheFrame.Prefix(ByteBuffer message) && message.get(message.position()) >= FIRST_NUMBER;
     }
 
     /** @throws MalformedException if the frame holds no such message */
     static PageMessage of(Frame frame) {
-        if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
+        if (!(frame instanceof KvCacheFrame.Prefix(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message about pages");
         }
-        int most = Frame.GenerationStarted.MAX_STAGES;
+        int most = GenerationFrame.GenerationStarted.MAX_STAGES;
         return PrefixFieldCodec.readWhole(message, "a message about pages", in -> switch ((int)
                         in.readVarint("message", FIRST_NUMBER, FIRST_NUMBER + 4)
                 - FIRST_NUMBER) {

@@ -1,5 +1,7 @@
 package shoal.codec.prefix;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Bounds;
@@ -61,7 +63,7 @@ public sealed interface PrefillMessage {
     /** All blocks were sent. */
     record End() implements PrefillMessage {}
 
-    default Frame.Prefill toFrame() {
+    default KvCacheFrame.Prefill toFrame() {
         var out =
                 new ByteWriter(this instanceof Block block ? 64 + block.bytes().remaining() : 256);
         switch (this) {
@@ -86,12 +88,12 @@ public sealed interface PrefillMessage {
                         .putBytes(block.bytes());
             case End _ -> out.putByte(5);
         }
-        return new Frame.Prefill(out.asBuffer());
+        return new KvCacheFrame.Prefill(out.asBuffer());
     }
 
     /** @throws MalformedException if the frame holds no such message */
     static PrefillMessage of(Frame frame) {
-        if (!(frame instanceof Frame.Prefill(ByteBuffer message))) {
+        if (!(frame instanceof KvCacheFrame.Prefill(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message of a prefill");
         }
         return PrefixFieldCodec.readWhole(message, "a message of a prefill", in -> switch ((int)

@@ -1,5 +1,7 @@
 package shoal.codec.prefix;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Arithmetic;
@@ -85,7 +87,7 @@ public sealed interface PrefixMessage {
     /** The node fetches the loan, and keeps it on its disk. It is answered by {@link Done}. */
     record Mirror(Subject subject, LayerRange layers, Loan loan) implements PrefixMessage {}
 
-    default Frame.Prefix toFrame() {
+    default KvCacheFrame.Prefix toFrame() {
         var out = new ByteWriter();
         switch (this) {
             case Find find -> PrefixFieldCodec.putSubject(out.putByte(0), find.subject());
@@ -124,12 +126,12 @@ public sealed interface PrefixMessage {
             case Purge purge -> out.putByte(8).putHash(purge.model());
             case Return back -> out.putByte(7).putHash(back.piecesRoot());
         }
-        return new Frame.Prefix(out.asBuffer());
+        return new KvCacheFrame.Prefix(out.asBuffer());
     }
 
     /** @throws MalformedException if the frame holds no such message */
     static PrefixMessage of(Frame frame) {
-        if (!(frame instanceof Frame.Prefix(ByteBuffer message))) {
+        if (!(frame instanceof KvCacheFrame.Prefix(ByteBuffer message))) {
             throw new MalformedException(frame.type() + " is no message about prefixes");
         }
         return PrefixFieldCodec.readWhole(message, "a message about prefixes", in -> switch ((int)

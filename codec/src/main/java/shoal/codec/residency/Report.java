@@ -1,5 +1,7 @@
 package shoal.codec.residency;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -18,7 +20,6 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 /**
  * All that a machine tells the others, whole each time, so that any report makes up for the lost ones before it. Models go by their files.
@@ -51,11 +52,11 @@ public record Report(
         return plan.stream().filter(each -> each.number() == load.number()).findFirst();
     }
 
-    public Frame.Residency toFrame() {
+    public MembershipFrame.Residency toFrame() {
         return toFrame(ClusterSummary.NONE);
     }
 
-    public Frame.Residency toFrame(ClusterSummary summary) {
+    public MembershipFrame.Residency toFrame(ClusterSummary summary) {
         var out = new ByteWriter()
                 .putLong(boot)
                 .putVarint(serial)
@@ -78,7 +79,7 @@ public record Report(
         if (!summary.equals(ClusterSummary.NONE)) {
             summary.write(out);
         }
-        return new Frame.Residency(out.asBuffer());
+        return new MembershipFrame.Residency(out.asBuffer());
     }
 
     private static void put(ByteWriter out, Runner runner) {
@@ -107,12 +108,12 @@ public record Report(
     }
 
     /**  @throws MalformedException if it is none */
-    public static Report of(Frame.Residency frame) {
+    public static Report of(MembershipFrame.Residency frame) {
         return new Decoder(new ByteCursor(frame.report().duplicate())).report();
     }
 
     /** The summary that follows a report, or {@link ClusterSummary#NONE}. */
-    public static ClusterSummary summaryOf(Frame.Residency frame) {
+    public static ClusterSummary summaryOf(MembershipFrame.Residency frame) {
         var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
         decoder.report();
         return decoder.in.remaining() == 0 ? ClusterSummary.NONE : ClusterSummary.read(decoder.in);

@@ -1,5 +1,7 @@
 package shoal.codec.residency;
 
+import shoal.codec.wire.FileEntry;
+
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -19,7 +21,6 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.models.Supply;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.RequestStatus.Kind;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /** Finds the one reason for which a model does not answer at present. */
@@ -203,7 +204,7 @@ final class WaitDiagnosis {
                         .filter(it -> !it.weights().equals(weights))
                         .filter(serves.or(it -> !plan.containsKey(it.file())
                                 && it.bytes() <= (1 - CACHE_SHARE) * swarm.memoryBytes()
-                                && other.weights() instanceof Frame.FileEntry whole
+                                && other.weights() instanceof FileEntry whole
                                 && DiskReport.cover(disks, whole.piecesRoot()))))
                 .min(Comparator.comparing((Loadable other) -> !serves.test(other))
                         .thenComparingLong(other -> -other.bytes()))

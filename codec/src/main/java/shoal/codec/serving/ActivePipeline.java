@@ -1,5 +1,13 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -200,7 +208,7 @@ final class ActivePipeline {
                 accepted.stream()
                         .map(stage -> new StageTraits.Room(stage.pages(), stage.snapshotPages()))
                         .toList(),
-                Math.min(BatchHead.MAX_TOKENS, Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / widest),
+                Math.min(BatchHead.MAX_TOKENS, BatchFrame.Activation.MAX_VALUES_BYTES / Float.BYTES / widest),
                 accepted.getLast().draftBlock() && !hasStrangers,
                 hasStrangers,
                 Float.BYTES * widest,
@@ -233,7 +241,7 @@ final class ActivePipeline {
                         pipeline().hops().get(stage).shard().layers(),
                         pipeline().node(stage));
             }
-            send(stage, new Frame.CopyTo(number, pipeline().epoch(), stage, spare));
+            send(stage, new KvCacheFrame.CopyTo(number, pipeline().epoch(), stage, spare));
         }
     }
 
@@ -292,18 +300,18 @@ final class ActivePipeline {
         int last = now.hops().size() - 1;
         return switch (frame) {
             // A micro-batch that only refills stages ends at the last of those, and has no tokens.
-            case Frame.TokensSampled result ->
+            case BatchFrame.TokensSampled result ->
                 result.tokens().isEmpty() && result.guesses().isEmpty()
                         ? now.runsOn(sender)
                         : now.node(last).equals(sender);
-            case Frame.Barrier _, Frame.Embedded _ -> now.node(last).equals(sender);
-            case Frame.ExpertReport report ->
+            case BatchFrame.Barrier _, EmbeddingFrame.Embedded _ -> now.node(last).equals(sender);
+            case ExpertFrame.ExpertReport report ->
                 report.stage() <= last && now.node(report.stage()).equals(sender);
-            case Frame.StageFailed _, Frame.EmbedFailed _, Frame.Computing _ -> now.runsOn(sender);
+            case BatchFrame.StageFailed _, EmbeddingFrame.EmbedFailed _, BatchFrame.Computing _ -> now.runsOn(sender);
         };
     }
 
-    void passed(Frame.Barrier barrier) {
+    void passed(BatchFrame.Barrier barrier) {
         if (route != null) {
             route.passed(barrier);
         }
@@ -326,7 +334,7 @@ final class ActivePipeline {
                 images.rows(
                         slice.firstPosition(),
                         slice.end(),
-                        (position, width, rows) -> sendWork(new Frame.PictureRows(
+                        (position, width, rows) -> sendWork(new EmbeddingFrame.PictureRows(
                                 number,
                                 head.epoch(),
                                 head.number(),

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.StopReason;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,7 +17,6 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
 /**
@@ -41,7 +42,7 @@ final class AuditTrail {
         /** Begins another session, after the tokens that the audit has left. */
         void redo(RequestState row);
 
-        void finish(RequestState row, Frame.StopReason reason, @Nullable Receipt receipt);
+        void finish(RequestState row, StopReason reason, @Nullable Receipt receipt);
 
         void fail(RequestState row, ErrorCode code, String message);
     }
@@ -157,7 +158,7 @@ final class AuditTrail {
         }
     }
 
-    void ended(Frame.StopReason reason) {
+    void ended(StopReason reason) {
         feed(new Checkpoints.Input.Ended(reason));
     }
 
@@ -218,12 +219,12 @@ final class AuditTrail {
                 course.redo(row);
             }
             case Checkpoints.Effect.Stop() -> course.stop(row);
-            case Checkpoints.Effect.Finish(Frame.StopReason reason, int count) -> {
+            case Checkpoints.Effect.Finish(StopReason reason, int count) -> {
                 tellPromptPrefilled();
                 course.finish(
                         row,
                         reason,
-                        row.has(RequestFeature.RECEIPT) ? receipt(count, reason == Frame.StopReason.EOS) : null);
+                        row.has(RequestFeature.RECEIPT) ? receipt(count, reason == StopReason.EOS) : null);
             }
             case Checkpoints.Effect.Fail(String message) -> course.fail(row, ErrorCode.INTERNAL, message);
         }

@@ -1,5 +1,13 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.LivenessFrame;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -38,7 +46,6 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 
@@ -106,7 +113,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private @Nullable NestedStateMachine<EngineInput, EngineEffect> requests;
     private @Nullable PipelineCanary canary;
     private @Nullable NodeId followed;
-    private Frame.@Nullable JournalPlaced inherited;
+    private JournalFrame.@Nullable JournalPlaced inherited;
 
     /** The route that is announced once the engine stands on it. */
     private UpkeepEffect.@Nullable Use chosen;
@@ -284,7 +291,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 Provenance.ofJournal(Objects.requireNonNull(journal.placed()).order());
         Provenance provenance = answer.isExact() ? placed : placed.inexact();
         var tokens = new ArrayList<ChosenToken>();
-        for (Frame.JournalToken each : answer.tokens()) {
+        for (JournalFrame.JournalToken each : answer.tokens()) {
             tokens.add(new ChosenToken(each.token(), each.logProbability(), each.top(), each.state()));
             if (!tell.test(tokens.getLast(), provenance)) {
                 break;
@@ -294,8 +301,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     }
 
     /** What goes to a node with each heartbeat. One that does not answer gets no claim, or it would back a leader that cannot hear it. */
-    public Frame.AskLease askLease(boolean answers, long now) {
-        return new Frame.AskLease(settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
+    public LivenessFrame.AskLease askLease(boolean answers, long now) {
+        return new LivenessFrame.AskLease(settings.engine().root(), answers ? succession.claim(ready() != null, now) : null);
     }
 
     private boolean prefillsLongPrompt() {
@@ -349,7 +356,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         switch (input) {
             case EngineInput.Tick() -> tick();
             case EngineInput.Addressed addressed -> {
-                if (addressed instanceof EngineInput.Heard(NodeId sender, Frame.Computing word)
+                if (addressed instanceof EngineInput.Heard(NodeId sender, BatchFrame.Computing word)
                         && (engine == null || word.pipeline() == engine.number() || !engine.owns(word.pipeline()))
                         && pipelines.get(word.epoch()) instanceof Pipeline pipeline
                         && pipeline.runsOn(sender)) {
@@ -455,7 +462,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
             followed = null;
             takesOverUntilNanos = nowNanos + TAKE_OVER_NANOS;
         }
-        if (news instanceof Succession.Input.Reported(NodeId node, Frame.Lease _)) {
+        if (news instanceof Succession.Input.Reported(NodeId node, LivenessFrame.Lease _)) {
             review(node);
         }
         if (!places && succession.isConfirmed(nowNanos)) {
@@ -504,8 +511,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         List.copyOf(nodes.keySet()).forEach(this::review);
         if (inherited != null) {
             placement.feed(new UpkeepInput.Inherit(
-                    inherited.stages().stream().map(Frame.StageEntry::layers).toList(),
-                    inherited.stages().stream().map(Frame.StageEntry::node).toList()));
+                    inherited.stages().stream().map(StageEntry::layers).toList(),
+                    inherited.stages().stream().map(StageEntry::node).toList()));
         }
         placement.feed(new UpkeepInput.Work());
     }
@@ -527,7 +534,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private void follow(CoordinatorInput.JournalFrame heard) {
         NodeId from = heard.from();
-        if (heard.frame() instanceof Frame.JournalOpened(int term)) {
+        if (heard.frame() instanceof JournalFrame.JournalOpened(int term)) {
             // Between leaders that are backed, the nodes decide.
             if (!succession.isBacked()) {
                 elect(new Succession.Input.Works(from, term));

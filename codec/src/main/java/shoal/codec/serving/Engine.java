@@ -1,5 +1,11 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.EmbeddingFrame;
+
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.StopReason;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -36,7 +42,6 @@ import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.serving.RequestState.Status;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -480,7 +485,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         Provenance memory = primary.memory();
         boolean repeatable =
                 row.released.isEmpty() || row.provenance.then(memory).exact();
-        Frame.JournalBegun begun = row.request.resumable();
+        JournalFrame.JournalBegun begun = row.request.resumable();
         if (begun != null && row.has(RequestFeature.RESUMABLE) && (repeatable || row.provenance.equals(memory))) {
             replicator.begin(row, begun);
         }
@@ -534,7 +539,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             accept(row);
             finish(
                     row,
-                    Frame.StopReason.LENGTH,
+                    StopReason.LENGTH,
                     null); // The last coordinator was lost between the last token and the end.
             return;
         }
@@ -575,7 +580,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
 
         @Override
-        public void generated(RequestState row, Frame.StopReason reason) {
+        public void generated(RequestState row, StopReason reason) {
             dispatcher.remove(row);
             if (row.audit == null) {
                 finish(row, reason, null);
@@ -603,13 +608,13 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private void enough(RequestState row, int tokens) {
         if (row.audit == null) {
-            finish(row, Frame.StopReason.STOP, null);
+            finish(row, StopReason.STOP, null);
         } else {
             row.audit.enough(tokens);
         }
     }
 
-    private void finish(RequestState row, Frame.StopReason reason, @Nullable Receipt receipt) {
+    private void finish(RequestState row, StopReason reason, @Nullable Receipt receipt) {
         row.status = Status.REPLICATING;
         dispatcher.remove(row);
         endAudit(row);
@@ -685,7 +690,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
 
         @Override
-        public void finish(RequestState row, Frame.StopReason reason, @Nullable Receipt receipt) {
+        public void finish(RequestState row, StopReason reason, @Nullable Receipt receipt) {
             Engine.this.finish(row, reason, receipt);
         }
 
@@ -798,7 +803,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private void carryOut(EmbeddingQueue.Effect effect) {
         switch (effect) {
-            case EmbeddingQueue.Effect.Send(Frame.Embed batch) -> primary.send(batch);
+            case EmbeddingQueue.Effect.Send(EmbeddingFrame.Embed batch) -> primary.send(batch);
             case EmbeddingQueue.Effect.Finish(long id, var vectors) ->
                 with(requests.get(id), row -> deliver(row, new RequestEvent.Embedded(vectors)));
             case EmbeddingQueue.Effect.Fail(long id, ErrorCode code, String message) ->

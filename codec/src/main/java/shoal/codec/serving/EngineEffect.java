@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
 import java.util.List;
 import java.util.Set;
 import shoal.codec.audit.Checkpoints;
@@ -35,10 +39,10 @@ public sealed interface EngineEffect extends CoordinatorEffect {
             implements EngineEffect {}
 
     /** A stage that pages its experts has reported. */
-    record Experts(Frame.ExpertReport report) implements EngineEffect {}
+    record Experts(ExpertFrame.ExpertReport report) implements EngineEffect {}
 
     /** A question about KV pages. It is answered by {@link EngineInput.KvReply}s: words of progress, and then one other frame. */
-    record AskKv(long engine, long question, NodeId node, Frame.Prefix frame) implements EngineEffect {}
+    record AskKv(long engine, long question, NodeId node, KvCacheFrame.Prefix frame) implements EngineEffect {}
 
     /** No further reply to this question is wanted. */
     record CancelKv(long engine, long question) implements EngineEffect {}

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
@@ -102,6 +104,6 @@ public sealed interface EngineInput extends CoordinatorInput {
     /** The answer to {@link EngineEffect.Draft}. */
     record Drafted(long engine, Scheduler.Input.Proposed guesses) implements Addressed {}
 
-    /** To {@link EngineEffect.AskKv}. @param frame a {@link Frame.Refused} also if the node cannot be reached */
+    /** To {@link EngineEffect.AskKv}. @param frame a {@link ConnectionFrame.Refused} also if the node cannot be reached */
     record KvReply(long engine, long question, Frame frame) implements Addressed {}
 }

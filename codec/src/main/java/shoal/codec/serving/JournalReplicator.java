@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.StopReason;
+
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -61,14 +65,14 @@ final class JournalReplicator {
 
     /** Notes where the stages are, and how they compute. */
     void placed(Pipeline pipeline, Provenance provenance) {
-        var now = new Frame.JournalPlaced(provenance.inJournal(), pipeline.entries());
+        var now = new JournalFrame.JournalPlaced(provenance.inJournal(), pipeline.entries());
         if (!now.equals(journal.placed())) {
             write(now);
         }
     }
 
     /** Journals the answer, if there is room. One that runs under the same id, for a machine that its client has left, makes way. */
-    void begin(RequestState row, Frame.JournalBegun begun) {
+    void begin(RequestState row, JournalFrame.JournalBegun begun) {
         if (journal.hasRoom(begun.prompt().size(), begun.maxTokens())) {
             RequestState before = running.put(begun.id(), row);
             if (before != null) {
@@ -87,7 +91,7 @@ final class JournalReplicator {
         if (id != null && event instanceof RequestEvent.Token token) {
             write(id, token.token());
         } else if (id != null && event instanceof RequestEvent.Finished end) {
-            write(new Frame.JournalEnded(id, true, end.reason()));
+            write(new JournalFrame.JournalEnded(id, true, end.reason()));
         }
         if (id == null && row.unreplicated == 0 || held.isEmpty() && journal.heard() >= journal.written()) {
             deliver.accept(row, event);
@@ -124,12 +128,12 @@ final class JournalReplicator {
     private void forget(String id) {
         expiries.remove(id);
         if (journal.has(id)) {
-            write(new Frame.JournalEnded(id, false, Frame.StopReason.STOP));
+            write(new JournalFrame.JournalEnded(id, false, StopReason.STOP));
         }
     }
 
     private void write(String id, ChosenToken token) {
-        write(new Frame.JournalToken(id, token.id(), token.logProbability(), token.top(), token.state()));
+        write(new JournalFrame.JournalToken(id, token.id(), token.logProbability(), token.top(), token.state()));
     }
 
     private void write(Frame frame) {
@@ -149,7 +153,7 @@ final class JournalReplicator {
     void came(NodeId follower, int term) {
         left(follower);
         followers.add(follower);
-        out.accept(new EngineEffect.Replicate(follower, new Frame.JournalOpened(term)));
+        out.accept(new EngineEffect.Replicate(follower, new JournalFrame.JournalOpened(term)));
         journal.followedBy(follower).forEach(frame -> out.accept(new EngineEffect.Replicate(follower, frame)));
     }
 

@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -87,11 +91,11 @@ final class KvEvacuation {
         if (queue.peek() instanceof Part part) {
             var place = new PrefixMessage.Place(part.prefix.engine(), part.stage.index(), part.prefix.session());
             await(part, part.stage.node(), new PrefixMessage.Keep(part.subject, place).toFrame(), frame -> {
-                if (!(frame instanceof Frame.Refused)) {
+                if (!(frame instanceof ConnectionFrame.Refused)) {
                     cancelled.remove(queue.remove());
                     part.done.run();
                 }
-                next(queue, frame instanceof Frame.Refused);
+                next(queue, frame instanceof ConnectionFrame.Refused);
             });
         }
     }
@@ -106,12 +110,12 @@ final class KvEvacuation {
         await(part, spare, mirror(part, false), _ -> part.done.run());
     }
 
-    private static Frame.Prefix mirror(Part part, boolean writes) {
+    private static KvCacheFrame.Prefix mirror(Part part, boolean writes) {
         var source = new KvBackupSource(part.prefix.engine(), part.stage.layers(), part.stage.node());
         return new KvMessage.MirrorBackup(part.subject, source, part.prefix.session(), writes).toFrame();
     }
 
-    private void await(Part part, NodeId node, Frame.Prefix question, Consumer<Frame> answered) {
+    private void await(Part part, NodeId node, KvCacheFrame.Prefix question, Consumer<Frame> answered) {
         long mostNanos = KvTransferPlanner.patienceNanos(NANOS_PER_BYTE * part.bytes);
         transfers.questions.ask(node, part.prefix.scope(), question, answered).within(SILENCE, mostNanos);
     }

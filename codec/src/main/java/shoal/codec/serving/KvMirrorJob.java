@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.Predicate;
@@ -12,7 +14,6 @@ import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /**
  * Makes the second copy on disk, the mirror, of one stage's KV pages for a prompt. A spare writes it from its KV backup, and only
@@ -181,7 +182,7 @@ final class KvMirrorJob {
                         new PrefixMessage.Mirror(subject, stage.layers(), loan).toFrame(),
                         frame -> {
                             if (!isCancelled
-                                    && frame instanceof Frame.Refused refusal
+                                    && frame instanceof ConnectionFrame.Refused refusal
                                     && refusal.code() == ErrorCode.NOT_FOUND) {
                                 transfers.planner.declined(mirror, size);
                             }

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,7 +16,6 @@ import shoal.codec.prefix.KvBackupSource;
 import shoal.codec.prefix.KvMessage;
 import shoal.codec.prefix.PageMessage;
 import shoal.codec.prefix.PrefixMessage;
-import shoal.codec.wire.Frame;
 
 /** Copies pages between running stages: each source offers its layers, and each target takes and appends them. */
 final class KvPageCopyJob {
@@ -63,7 +64,7 @@ final class KvPageCopyJob {
         }
     }
 
-    private Frame.Prefix question(PageMessage.Append append, NodeId target, Set<KvMover.StageSession> sources) {
+    private KvCacheFrame.Prefix question(PageMessage.Append append, NodeId target, Set<KvMover.StageSession> sources) {
         if (subject == null) {
             return append.toFrame();
         }
@@ -105,7 +106,7 @@ final class KvPageCopyJob {
         return new PrefixMessage.Place(stage.pipeline(), stage.stage(), stage.session());
     }
 
-    private void ask(KvMover.StageSession stage, Frame.Prefix question, Consumer<List<Long>> then) {
+    private void ask(KvMover.StageSession stage, KvCacheFrame.Prefix question, Consumer<List<Long>> then) {
         transfers.questions.ask(stage.node().id(), "", question, frame -> {
             if (PendingKvRequests.read(frame, PageMessage::of) instanceof PageMessage.Done answer) {
                 then.accept(answer.bytesPerSecond());

@@ -1,12 +1,15 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.LeaseClaim;
+
+import shoal.codec.wire.LivenessFrame;
+
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Succession;
-import shoal.codec.wire.Frame;
 
 /**
  * A node's memory of the coordinator that it backs, for each model. It stays with one leader as long as it hears from it, as in Raft's
@@ -19,7 +22,7 @@ public final class Leases {
     private static final class Held {
         @Nullable NodeId holder;
 
-        Frame.LeaseClaim claim = new Frame.LeaseClaim(1, 1, false, null);
+        LeaseClaim claim = new LeaseClaim(1, 1, false, null);
         long heardNanos;
         int fence;
 
@@ -30,12 +33,12 @@ public final class Leases {
 
     private final SequencedMap<Hash256, Held> models = new LinkedHashMap<>();
 
-    public Frame.Lease answer(NodeId asker, Frame.AskLease ask, long nowNanos) {
+    public LivenessFrame.Lease answer(NodeId asker, LivenessFrame.AskLease ask, long nowNanos) {
         Held held = models.computeIfAbsent(ask.model(), _ -> new Held());
         if (models.size() > MAX_MODELS) {
             models.pollFirstEntry();
         }
-        Frame.LeaseClaim claim = ask.claim();
+        LeaseClaim claim = ask.claim();
         boolean holds = asker.equals(held.holder);
         if (claim == null && holds) {
             held.fence = held.latestTerm();
@@ -48,7 +51,7 @@ public final class Leases {
             held.claim = claim;
             held.heardNanos = nowNanos;
         }
-        return new Frame.Lease(
+        return new LivenessFrame.Lease(
                 held.holder,
                 held.claim.seniority(),
                 held.claim.settled(),
@@ -56,7 +59,7 @@ public final class Leases {
                 asker.equals(held.holder) ? held.fence : held.latestTerm());
     }
 
-    private static boolean isFree(Held held, Frame.LeaseClaim claim, long nowNanos) {
+    private static boolean isFree(Held held, LeaseClaim claim, long nowNanos) {
         NodeId holder = held.holder;
         return holder == null
                 || nowNanos - held.heardNanos

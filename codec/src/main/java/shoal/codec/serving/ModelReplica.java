@@ -1,5 +1,13 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.EmbeddingFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.StopReason;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -46,7 +54,7 @@ final class ModelReplica {
 
         void sampled(RequestState row, ChosenToken token);
 
-        void generated(RequestState row, Frame.StopReason reason);
+        void generated(RequestState row, StopReason reason);
 
         void fail(@Nullable RequestState row, ErrorCode code, String message);
 
@@ -406,25 +414,25 @@ final class ModelReplica {
 
     private void hear(FromStage frame) {
         switch (frame) {
-            case Frame.TokensSampled result -> {
+            case BatchFrame.TokensSampled result -> {
                 feed(new Scheduler.Input.Done(result));
                 for (int stage : pace.look(scheduler.load())) {
                     owner.report(new EngineEffect.Slow(stages.pipeline().node(stage)));
                 }
             }
-            case Frame.StageFailed failure
+            case BatchFrame.StageFailed failure
             when failure.code() == ErrorCode.DAMAGED -> requests.damaged(failure.message());
             // Until all stages have joined, the scheduler does not know their epoch.
-            case Frame.StageFailed failure when !stages.areJoined() -> trouble(failure.epoch(), failure.message());
-            case Frame.StageFailed failure -> feed(new Scheduler.Input.Failed(failure));
-            case Frame.ExpertReport report -> {
+            case BatchFrame.StageFailed failure when !stages.areJoined() -> trouble(failure.epoch(), failure.message());
+            case BatchFrame.StageFailed failure -> feed(new Scheduler.Input.Failed(failure));
+            case ExpertFrame.ExpertReport report -> {
                 if (stages.isAt(report.epoch())) {
                     pagesExperts = true;
                     owner.report(new EngineEffect.Experts(report));
                     report.resumed().forEach(session -> feed(new Scheduler.Input.Resume(session)));
                 }
             }
-            case Frame.Computing word -> {
+            case BatchFrame.Computing word -> {
                 if (stages.isAt(word.epoch())) {
                     if (joinsUntilNanos != Long.MAX_VALUE) {
                         joinsUntilNanos = context.nowNanos() + JOINING.toNanos();
@@ -433,18 +441,18 @@ final class ModelReplica {
                     owner.tellEmbedding(new EmbeddingQueue.Input.Advanced());
                 }
             }
-            case Frame.Barrier barrier -> stages.passed(barrier);
-            case Frame.Embedded result -> owner.tellEmbedding(new EmbeddingQueue.Input.Done(result));
-            case Frame.EmbedFailed failure -> owner.tellEmbedding(new EmbeddingQueue.Input.Failed(failure));
+            case BatchFrame.Barrier barrier -> stages.passed(barrier);
+            case EmbeddingFrame.Embedded result -> owner.tellEmbedding(new EmbeddingQueue.Input.Done(result));
+            case EmbeddingFrame.EmbedFailed failure -> owner.tellEmbedding(new EmbeddingQueue.Input.Failed(failure));
         }
     }
 
     private void carryOut(Scheduler.Effect effect) {
         switch (effect) {
             case Scheduler.Effect.Send(Frame frame) -> send(frame);
-            case Scheduler.Effect.SendAgain(Frame.Replay replay) ->
+            case Scheduler.Effect.SendAgain(BatchFrame.Replay replay) ->
                 stages.send(replay.head().stage(), replay);
-            case Scheduler.Effect.Release(Frame.Release release) -> stages.sendToAll(release);
+            case Scheduler.Effect.Release(BatchFrame.Release release) -> stages.sendToAll(release);
             case Scheduler.Effect.Guess wish ->
                 with(
                         wish.session(),
@@ -466,7 +474,7 @@ final class ModelReplica {
                         row -> requests.sampled(
                                 computed(row),
                                 new ChosenToken(emit.token(), emit.logProbability(), emit.top(), emit.state())));
-            case Scheduler.Effect.Finish(long session, Frame.StopReason reason) ->
+            case Scheduler.Effect.Finish(long session, StopReason reason) ->
                 with(session, row -> requests.generated(computed(row), reason));
             case Scheduler.Effect.Fail(long session, ErrorCode code, String message) ->
                 requests.fail(bySession.get(session), code, message);
@@ -488,7 +496,7 @@ final class ModelReplica {
 
     void send(Frame frame) {
         try {
-            if (frame instanceof Frame.TokenBatch batch) {
+            if (frame instanceof BatchFrame.TokenBatch batch) {
                 batch.head().slices().forEach(slice -> with(slice.session(), this::started));
                 stages.sendImages(batch.head(), this::imagesOf);
             }
@@ -519,16 +527,16 @@ final class ModelReplica {
 
     private void unsent(Frame frame, String message) {
         switch (frame) {
-            case Frame.TokenBatch batch -> unsent(batch.head(), message);
-            case Frame.Replay replay -> unsent(replay.head(), message);
-            case Frame.OpenSequence open -> requests.fail(bySession.get(open.session()), ErrorCode.INTERNAL, message);
-            case Frame.SequenceTokens tokens ->
+            case BatchFrame.TokenBatch batch -> unsent(batch.head(), message);
+            case BatchFrame.Replay replay -> unsent(replay.head(), message);
+            case BatchFrame.OpenSequence open -> requests.fail(bySession.get(open.session()), ErrorCode.INTERNAL, message);
+            case BatchFrame.SequenceTokens tokens ->
                 requests.fail(bySession.get(tokens.session()), ErrorCode.INTERNAL, message);
-            case Frame.Embed texts ->
-                owner.tellEmbedding(new EmbeddingQueue.Input.Failed(new Frame.EmbedFailed(
+            case EmbeddingFrame.Embed texts ->
+                owner.tellEmbedding(new EmbeddingQueue.Input.Failed(new EmbeddingFrame.EmbedFailed(
                         number, texts.head().epoch(), texts.head().number(), ErrorCode.INTERNAL, message)));
             // Without its rows the first stage would take an image for text.
-            case Frame.PictureRows _ ->
+            case EmbeddingFrame.PictureRows _ ->
                 List.copyOf(bySession.values()).stream()
                         .filter(row -> row.images != null)
                         .forEach(row -> requests.fail(row, ErrorCode.INTERNAL, message));
@@ -541,7 +549,7 @@ final class ModelReplica {
         List<Long> all = head.slices().stream().map(Slice::session).toList();
         List<Long> seeing =
                 all.stream().filter(session -> imagesOf(session) != null).toList();
-        feed(new Scheduler.Input.Failed(new Frame.StageFailed(
+        feed(new Scheduler.Input.Failed(new BatchFrame.StageFailed(
                 number, head.epoch(), head.number(), seeing.isEmpty() ? all : seeing, ErrorCode.INTERNAL, message)));
     }
 

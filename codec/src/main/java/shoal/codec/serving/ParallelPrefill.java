@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.BatchFrame;
+
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -24,7 +28,6 @@ import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.prefix.PageHashes;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
@@ -232,16 +235,16 @@ final class ParallelPrefill {
             case EngineInput.Joined joined when open.stages.isAt(joined.epoch()) -> joined(open, joined.stages());
             case EngineInput.Unreachable gone when open.stages.isAt(gone.epoch()) -> fail(gone.why());
             case EngineInput.Unsent unsent -> fail(unsent.message());
-            case EngineInput.Heard(NodeId sender, Frame.StageFailed failure)
+            case EngineInput.Heard(NodeId sender, BatchFrame.StageFailed failure)
             when open.stages.isAt(failure.epoch()) && open.stages.runOn(sender) -> fail(failure.message());
-            case EngineInput.Heard(NodeId sender, Frame.TokensSampled result)
+            case EngineInput.Heard(NodeId sender, BatchFrame.TokensSampled result)
             when open.stages.runOn(sender) -> {
                 if (open.passed(result) instanceof Slice passed) {
                     reviewAt = isTimed(open) ? reviewAt : 0;
                     var batch = new NodeSpeeds.Batch(passed.tokenCount(), 0, passed.firstPosition());
                     speeds.computed(open.stages.pipeline().entries(), batch, result.busyMicros(), now);
                     rescale(open.stages.pipeline(), passed.tokenCount(), result.busyMicros());
-                    for (Frame.StageEntry section : open.stages.pipeline().entries()) {
+                    for (StageEntry section : open.stages.pipeline().entries()) {
                         sectionPositions.merge(
                                 section.node(),
                                 (long) passed.tokenCount() * section.layers().count(),

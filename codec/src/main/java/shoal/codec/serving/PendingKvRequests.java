@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -124,7 +128,7 @@ final class PendingKvRequests {
         this.clock = clock;
     }
 
-    Question ask(NodeId node, String scope, Frame.Prefix frame, Consumer<Frame> answered) {
+    Question ask(NodeId node, String scope, KvCacheFrame.Prefix frame, Consumer<Frame> answered) {
         var question = new Question(node, frame.message().remaining(), answered);
         open.put(++asked, question);
         out.accept(new EngineEffect.AskKv(engine, asked, node, new KvMessage.Scoped(scope, frame).toFrame()));
@@ -157,7 +161,7 @@ final class PendingKvRequests {
     }
 
     static String whyNot(Frame frame) {
-        return frame instanceof Frame.Refused refusal ? refusal.message() : "a node has not given what was asked";
+        return frame instanceof ConnectionFrame.Refused refusal ? refusal.message() : "a node has not given what was asked";
     }
 
     void hear(long number, Frame frame) {
@@ -202,7 +206,7 @@ final class PendingKvRequests {
             if (open.get(number) instanceof Question question && which.test(question)) {
                 out.accept(new EngineEffect.CancelKv(engine, number));
                 question.recallLoans();
-                end(number, new Frame.Refused(ErrorCode.LOST, why));
+                end(number, new ConnectionFrame.Refused(ErrorCode.LOST, why));
             }
         }
     }
@@ -210,7 +214,7 @@ final class PendingKvRequests {
     private void end(long number, Frame answer) {
         if (open.remove(number) instanceof Question question) {
             if (lookups.remove(question)) {
-                lookupEnded(question, !(answer instanceof Frame.Refused));
+                lookupEnded(question, !(answer instanceof ConnectionFrame.Refused));
             }
             question.returnLoans();
             question.answered.accept(answer);

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.StageEntry;
+
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
@@ -13,7 +15,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
 
 /** The stages of a model, in order: which shard each runs, and on which node. Each pipeline has an epoch of its own. */
 public record Pipeline(Epoch epoch, List<Hop> hops) {
@@ -78,9 +79,9 @@ public record Pipeline(Epoch epoch, List<Hop> hops) {
                 .map(hop -> hop.shard().layers());
     }
 
-    public List<Frame.StageEntry> entries() {
+    public List<StageEntry> entries() {
         return hops.stream()
-                .map(hop -> new Frame.StageEntry(hop.node().id(), hop.shard().layers()))
+                .map(hop -> new StageEntry(hop.node().id(), hop.shard().layers()))
                 .toList();
     }
 

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -13,7 +15,6 @@ import shoal.codec.pipeline.Journal;
 import shoal.codec.pipeline.UpkeepInput;
 import shoal.codec.pipeline.WarmUpBudget;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 
 /**
@@ -85,7 +86,7 @@ final class PipelineCanary {
 
     void feed(EngineInput input) {
         if (budget == null
-                && input instanceof EngineInput.Heard(NodeId sender, Frame.Computing _)
+                && input instanceof EngineInput.Heard(NodeId sender, BatchFrame.Computing _)
                 && pipeline.runsOn(sender)) {
             untilNanos = clock.getAsLong() + patience.toNanos();
             nested.feed(new EngineInput.Advanced());

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -13,7 +15,6 @@ import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /** A pipeline of sections that only prefills, and how much of one prompt each section holds. They keep that for the conversation's next turn. */
@@ -129,14 +130,14 @@ final class PrefillPipeline {
     void prefill(int end, List<Integer> snapshots) {
         Slice chunk = new Slice(session, held[0], end - held[0], false).withSnapshots(snapshots);
         underWay.put(nextNumber, chunk);
-        stages.sendWork(new Frame.TokenBatch(
+        stages.sendWork(new BatchFrame.TokenBatch(
                 new BatchHead(number, stages.pipeline().epoch(), nextNumber++, 0, held.length - 1, List.of(chunk)),
                 tokens.subList(chunk.firstPosition(), end)));
         Arrays.fill(held, end);
     }
 
     /** The chunk that has passed all sections; null for any other result. */
-    @Nullable Slice passed(Frame.TokensSampled result) {
+    @Nullable Slice passed(BatchFrame.TokensSampled result) {
         return stages.isAt(result.epoch()) && result.busyMicros().size() == held.length
                 ? underWay.remove(result.microBatch())
                 : null;
@@ -145,7 +146,7 @@ final class PrefillPipeline {
     /** An answering node needs its memory for other requests, and can copy its own pages again in a moment. */
     void releaseLocal() {
         all().filter(stage -> isLocal(stage) && held[stage] > 0).forEach(stage -> {
-            stages.send(stage, new Frame.Release(number, nextNumber, List.of(session)));
+            stages.send(stage, new BatchFrame.Release(number, nextNumber, List.of(session)));
             held[stage] = 0;
         });
     }

@@ -1,11 +1,16 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.PictureSpan;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 
@@ -30,7 +35,7 @@ public record Request(
         Sampling sampling,
         List<PictureSpan> images,
         Progress progress,
-        Frame.@Nullable JournalBegun resumable,
+        JournalFrame.@Nullable JournalBegun resumable,
         List<int[]> texts) {
     /** Says who reads the tokens, and when. */
     public enum Audience {
@@ -52,16 +57,16 @@ public record Request(
             Sampling sampling,
             List<PictureSpan> images,
             Progress progress,
-            Frame.@Nullable JournalBegun resumable,
+            JournalFrame.@Nullable JournalBegun resumable,
             List<int[]> texts) {
         if (texts.isEmpty()) {
             Bounds.requireRange(
                     "prompt tokens",
                     prompt.size(),
                     1,
-                    Frame.Activation.MAX_POSITION - progress.tokens().size());
+                    BatchFrame.Activation.MAX_POSITION - progress.tokens().size());
             Bounds.requireRange(
-                    "max tokens", maxTokens, Math.max(1, progress.tokens().size()), Frame.Generate.MAX_TOKENS);
+                    "max tokens", maxTokens, Math.max(1, progress.tokens().size()), GenerationFrame.Generate.MAX_TOKENS);
         }
         this.id = id;
         this.user = user;

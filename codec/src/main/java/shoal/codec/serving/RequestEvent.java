@@ -1,11 +1,14 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.SessionToken;
+
+import shoal.codec.wire.StopReason;
+
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.audit.Receipt;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 
 /** What becomes of a {@link Request}. Exactly one {@link End} comes, and nothing after it. */
@@ -20,7 +23,7 @@ public sealed interface RequestEvent {
     record Started() implements RequestEvent {}
 
     /** As {@link Scheduler.Effect.PromptRead}. */
-    record PromptRead(int cached, List<Frame.SampledToken> scores) implements RequestEvent {}
+    record PromptRead(int cached, List<SessionToken> scores) implements RequestEvent {}
 
     /**
      * The client may have this token: it is sampled, audited and journalled as far as the request needs that.
@@ -45,7 +48,7 @@ public sealed interface RequestEvent {
      * @param receipt to be signed; null unless the request wants one
      */
     record Finished(
-            Frame.StopReason reason,
+            StopReason reason,
             Pipeline through,
             Provenance provenance,
             int recoveries,

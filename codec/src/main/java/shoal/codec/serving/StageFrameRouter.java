@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.util.ArrayDeque;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
@@ -11,7 +13,7 @@ import shoal.codec.wire.Frame;
  * through all stages to the last one. With a stranger among the stages they go to the last one directly.
  *
  * <p>Where the first and the last stage are different nodes, work could then overtake them. It is held back until the last stage has
- * returned a {@link Frame.Barrier}.
+ * returned a {@link BatchFrame.Barrier}.
  */
 final class StageFrameRouter {
     private final long number;
@@ -52,8 +54,8 @@ final class StageFrameRouter {
             return;
         }
         switch (frame) {
-            case Frame.OpenSequence open ->
-                tellLastStage(new Frame.OpenSequence(
+            case BatchFrame.OpenSequence open ->
+                tellLastStage(new BatchFrame.OpenSequence(
                         open.pipeline(),
                         open.epoch(),
                         last(),
@@ -61,8 +63,8 @@ final class StageFrameRouter {
                         open.promptSize(),
                         open.state(),
                         open.sampling()));
-            case Frame.SequenceTokens told ->
-                tellLastStage(new Frame.SequenceTokens(
+            case BatchFrame.SequenceTokens told ->
+                tellLastStage(new BatchFrame.SequenceTokens(
                         told.pipeline(), told.epoch(), last(), told.session(), told.firstPosition(), told.tokens()));
             default -> sendWork(frame);
         }
@@ -75,7 +77,7 @@ final class StageFrameRouter {
 
     private void sendWork(Frame frame) {
         if (toldLastStage && needsBarriers) {
-            var barrier = new Frame.Barrier(number, pipeline.epoch(), last(), barriers++);
+            var barrier = new BatchFrame.Barrier(number, pipeline.epoch(), last(), barriers++);
             held.add(barrier);
             wire.accept(last(), barrier);
         }
@@ -88,10 +90,10 @@ final class StageFrameRouter {
     }
 
     /** The last stage has everything that was sent before this barrier. */
-    void passed(Frame.Barrier barrier) {
+    void passed(BatchFrame.Barrier barrier) {
         if (barrier.equals(held.peek())) {
             held.remove();
-            while (!held.isEmpty() && !(held.peek() instanceof Frame.Barrier)) {
+            while (!held.isEmpty() && !(held.peek() instanceof BatchFrame.Barrier)) {
                 sendSecret(0, held.remove());
             }
         }

@@ -1,5 +1,7 @@
 package shoal.codec.swarm;
 
+import shoal.codec.wire.PieceFrame;
+
 import static shoal.codec.base.Bounds.requireRange;
 
 import java.util.ArrayDeque;
@@ -17,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Machine;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Precedence.Pace;
-import shoal.codec.wire.Frame;
 
 /**
  * Downloads the wanted pieces of one file from many sources at once. Each piece comes from a single source, so a bad
@@ -31,7 +32,7 @@ import shoal.codec.wire.Frame;
  * <p>A download that is not urgent yields to other work, as its {@link Precedence} says.
  */
 public final class Download implements Machine<Download.Input, Download.Effect> {
-    private static final int MAX_REQUEST_BLOCKS = Frame.RequestPiece.MAX_BLOCKS;
+    private static final int MAX_REQUEST_BLOCKS = PieceFrame.RequestPiece.MAX_BLOCKS;
 
     /**
      * Requests pause while more than 1/8 of the memory budget waits to be hashed. A longer backlog would keep touching
@@ -197,7 +198,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
 
     /** An action for the driver. */
     public sealed interface Effect {
-        /** Request consecutive blocks from a source, at most {@link Frame.RequestPiece#MAX_BLOCKS}. */
+        /** Request consecutive blocks from a source, at most {@link PieceFrame.RequestPiece#MAX_BLOCKS}. */
         record Request(PeerKey peer, long firstBlock, int blockCount) implements Effect {}
 
         /** Cancel these blocks and drop their buffer. They may still arrive. */

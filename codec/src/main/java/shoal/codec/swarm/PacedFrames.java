@@ -1,5 +1,7 @@
 package shoal.codec.swarm;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -18,14 +20,14 @@ public final class PacedFrames implements Machine<PacedFrames.Input, PacedFrames
         /** Its bulk buffer must stay as it is until {@link Effect.Arrived}. */
         record Queue(Frame frame) implements Input {}
 
-        /** A {@link Frame.SliceTaken} has come. */
+        /** A {@link KvCacheFrame.SliceTaken} has come. */
         record Taken() implements Input {}
 
         record Tick() implements Input {}
     }
 
     public sealed interface Effect {
-        record Send(Frame.CopySlice slice) implements Effect {}
+        record Send(KvCacheFrame.CopySlice slice) implements Effect {}
 
         /** The receiver has all frames that were queued. */
         record Arrived() implements Effect {}
@@ -62,8 +64,8 @@ public final class PacedFrames implements Machine<PacedFrames.Input, PacedFrames
             ByteBuffer part = waiting.getFirst();
             int bytes = Math.min(
                     part.remaining(),
-                    Math.min(Frame.CopySlice.MAX_BYTES, pacer.blocksPerRequest() * Pieces.BLOCK_SIZE));
-            effects.add(new Effect.Send(new Frame.CopySlice(part.slice(part.position(), bytes))));
+                    Math.min(KvCacheFrame.CopySlice.MAX_BYTES, pacer.blocksPerRequest() * Pieces.BLOCK_SIZE));
+            effects.add(new Effect.Send(new KvCacheFrame.CopySlice(part.slice(part.position(), bytes))));
             if (!part.position(part.position() + bytes).hasRemaining()) {
                 waiting.remove();
             }

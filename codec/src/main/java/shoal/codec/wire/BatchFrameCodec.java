@@ -28,18 +28,18 @@ final class BatchFrameCodec implements PayloadCodec {
     @Override
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
-            case TOKEN_BATCH -> new Frame.TokenBatch(readHead(c), readTokens(c, "tokens", BatchHead.MAX_TOKENS));
+            case TOKEN_BATCH -> new BatchFrame.TokenBatch(readHead(c), readTokens(c, "tokens", BatchHead.MAX_TOKENS));
             case ACTIVATION -> readActivation(c);
             case TOKENS_SAMPLED ->
-                new Frame.TokensSampled(
+                new BatchFrame.TokensSampled(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readInt("micro-batch"),
-                        readTimes(c, c.readCount("busy times", Frame.GenerationStarted.MAX_STAGES, 2)),
-                        readList(c, "tokens", Frame.TokensSampled.MAX_TOKENS, 25, () -> readSampled(c)),
+                        readTimes(c, c.readCount("busy times", GenerationFrame.GenerationStarted.MAX_STAGES, 2)),
+                        readList(c, "tokens", BatchFrame.TokensSampled.MAX_TOKENS, 25, () -> readSampled(c)),
                         readGuesses(c));
             case OPEN_SEQUENCE ->
-                new Frame.OpenSequence(
+                new BatchFrame.OpenSequence(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readUnsignedShort("stage"),
@@ -48,36 +48,36 @@ final class BatchFrameCodec implements PayloadCodec {
                         new SamplingState(readFloat(c, "mu")),
                         readSampling(c));
             case SEQUENCE_TOKENS ->
-                new Frame.SequenceTokens(
+                new BatchFrame.SequenceTokens(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readUnsignedShort("stage"),
                         c.readLong("session"),
                         c.readInt("first position"),
                         readTokens(c, "tokens", BatchHead.MAX_TOKENS));
-            case REPLAY -> new Frame.Replay(readHead(c));
+            case REPLAY -> new BatchFrame.Replay(readHead(c));
             case RELEASE ->
-                new Frame.Release(
+                new BatchFrame.Release(
                         c.readLong("pipeline"),
                         c.readInt("micro-batch"),
-                        readList(c, "sessions", Frame.Release.MAX_SESSIONS, 8, () -> c.readLong("session")));
+                        readList(c, "sessions", BatchFrame.Release.MAX_SESSIONS, 8, () -> c.readLong("session")));
             case EXPORT_SPANS ->
-                new Frame.ExportSpans(
+                new BatchFrame.ExportSpans(
                         c.readLong("pipeline"), c.readLong("session"), TraceContext.read(c), readFlag(c, "decode"));
-            case COMPUTING -> new Frame.Computing(c.readLong("pipeline"), readEpoch(c));
+            case COMPUTING -> new BatchFrame.Computing(c.readLong("pipeline"), readEpoch(c));
             case BARRIER ->
-                new Frame.Barrier(
+                new BatchFrame.Barrier(
                         c.readLong("pipeline"), readEpoch(c), c.readUnsignedShort("stage"), c.readInt("number"));
             case STAGE_FAILED ->
-                new Frame.StageFailed(
+                new BatchFrame.StageFailed(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readInt("micro-batch"),
                         readList(c, "sessions", Slice.MAX_SLICES, 8, () -> c.readLong("session")),
                         ErrorCode.ofNumber(c.readVarint("error code", 0, Varint.MAX)),
                         c.readText("message", Frame.MAX_TEXT_BYTES));
-            case AUDIT -> new Frame.Audit(c.readSlice("message", c.remaining()));
-            case GROUP -> new Frame.Group(c.readSlice("message", c.remaining()));
+            case AUDIT -> new BatchFrame.Audit(c.readSlice("message", c.remaining()));
+            case GROUP -> new BatchFrame.Group(c.readSlice("message", c.remaining()));
             default -> throw misplaced(type);
         };
     }
@@ -85,12 +85,12 @@ final class BatchFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.TokenBatch f -> {
+            case BatchFrame.TokenBatch f -> {
                 putHead(w, f.head());
                 w.putVarint(f.tokens().size());
                 f.tokens().forEach(w::putVarint);
             }
-            case Frame.Activation f -> {
+            case BatchFrame.Activation f -> {
                 BatchHead head = f.head();
                 w.putLong(head.pipeline()).putInt(head.epoch().number()).putInt(head.number());
                 w.putShort(head.stage()).putShort(head.lastStage());
@@ -99,12 +99,12 @@ final class BatchFrameCodec implements PayloadCodec {
                 head.slices().forEach(slice -> putSlice(w, slice));
                 f.busyMicros().forEach(micros -> w.putShort(BusyTimeEncoding.toShort(micros)));
             }
-            case Frame.TokensSampled f -> {
+            case BatchFrame.TokensSampled f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.microBatch());
                 w.putVarint(f.busyMicros().size());
                 f.busyMicros().forEach(micros -> w.putShort(BusyTimeEncoding.toShort(micros)));
                 w.putVarint(f.tokens().size());
-                for (Frame.SampledToken token : f.tokens()) {
+                for (SessionToken token : f.tokens()) {
                     w.putLong(token.session()).putInt(token.position()).putInt(token.token());
                     putFloat(w, token.logProbability());
                     putTop(w, token.top());
@@ -112,56 +112,56 @@ final class BatchFrameCodec implements PayloadCodec {
                 }
                 putGuesses(w, f.guesses());
             }
-            case Frame.OpenSequence f -> {
+            case BatchFrame.OpenSequence f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
                 w.putLong(f.session()).putInt(f.promptSize());
                 putFloat(w, f.state().mu());
                 putSampling(w, f.sampling());
             }
-            case Frame.SequenceTokens f -> {
+            case BatchFrame.SequenceTokens f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
                 w.putLong(f.session())
                         .putInt(f.firstPosition())
                         .putVarint(f.tokens().size());
                 f.tokens().forEach(w::putVarint);
             }
-            case Frame.Replay f -> putHead(w, f.head());
-            case Frame.ExportSpans f -> {
+            case BatchFrame.Replay f -> putHead(w, f.head());
+            case BatchFrame.ExportSpans f -> {
                 f.parent().write(w.putLong(f.pipeline()).putLong(f.session()));
                 w.putByte(f.withDecode() ? 1 : 0);
             }
-            case Frame.Computing f -> w.putLong(f.pipeline()).putInt(f.epoch().number());
-            case Frame.Barrier f ->
+            case BatchFrame.Computing f -> w.putLong(f.pipeline()).putInt(f.epoch().number());
+            case BatchFrame.Barrier f ->
                 w.putLong(f.pipeline())
                         .putInt(f.epoch().number())
                         .putShort(f.stage())
                         .putInt(f.number());
-            case Frame.Release f -> {
+            case BatchFrame.Release f -> {
                 w.putLong(f.pipeline())
                         .putInt(f.beforeMicroBatch())
                         .putVarint(f.sessions().size());
                 f.sessions().forEach(w::putLong);
             }
-            case Frame.StageFailed f -> {
+            case BatchFrame.StageFailed f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.microBatch());
                 w.putVarint(f.sessions().size());
                 f.sessions().forEach(w::putLong);
                 w.putVarint(f.code().number()).putText(f.message());
             }
-            case Frame.Audit _ -> {}
-            case Frame.Group _ -> {}
+            case BatchFrame.Audit _ -> {}
+            case BatchFrame.Group _ -> {}
             default -> throw misplaced(frame.type());
         }
     }
 
-    private static Frame.Activation readActivation(ByteCursor c) {
+    private static BatchFrame.Activation readActivation(ByteCursor c) {
         long pipeline = c.readLong("pipeline");
         Epoch epoch = readEpoch(c);
         int number = c.readInt("micro-batch");
         int stage = c.readUnsignedShort("stage");
         int lastStage = c.readUnsignedShort("last stage");
         int slices = readShortCount(c, "slices", Slice.MAX_SLICES);
-        int times = readShortCount(c, "busy times", Frame.GenerationStarted.MAX_STAGES);
+        int times = readShortCount(c, "busy times", GenerationFrame.GenerationStarted.MAX_STAGES);
         int hidden = c.readInt("hidden size");
         ActivationType type = ActivationType.ofNumber(c.readUnsignedShort("activation type"));
         int tokens = c.readUnsignedShort("tokens");
@@ -169,7 +169,7 @@ final class BatchFrameCodec implements PayloadCodec {
         if (tokens != head.tokenCount()) {
             throw new MalformedException("tokens are " + tokens + ", the slices have " + head.tokenCount());
         }
-        return new Frame.Activation(head, type, hidden, readTimes(c, times), c.readSlice("values", c.remaining()));
+        return new BatchFrame.Activation(head, type, hidden, readTimes(c, times), c.readSlice("values", c.remaining()));
     }
 
     private static BatchHead readHead(ByteCursor c) {
@@ -232,10 +232,10 @@ final class BatchFrameCodec implements PayloadCodec {
         return values;
     }
 
-    private static List<Frame.Guess> readGuesses(ByteCursor c) {
-        var guesses = new ArrayList<Frame.Guess>();
+    private static List<DraftedTokens> readGuesses(ByteCursor c) {
+        var guesses = new ArrayList<DraftedTokens>();
         for (long left = c.readVarint("guesses", 0, Slice.MAX_SLICES); left > 0; left--) {
-            guesses.add(new Frame.Guess(c.readLong("session"), readInts(c, "guessed tokens", Slice.MAX_DRAFTED)));
+            guesses.add(new DraftedTokens(c.readLong("session"), readInts(c, "guessed tokens", Slice.MAX_DRAFTED)));
         }
         return guesses;
     }
@@ -259,8 +259,8 @@ final class BatchFrameCodec implements PayloadCodec {
         return times;
     }
 
-    private static Frame.SampledToken readSampled(ByteCursor c) {
-        return new Frame.SampledToken(
+    private static SessionToken readSampled(ByteCursor c) {
+        return new SessionToken(
                 c.readLong("session"),
                 c.readInt("position"),
                 c.readInt("token"),
@@ -302,9 +302,9 @@ final class BatchFrameCodec implements PayloadCodec {
         }
     }
 
-    private static void putGuesses(ByteWriter w, List<Frame.Guess> guesses) {
+    private static void putGuesses(ByteWriter w, List<DraftedTokens> guesses) {
         w.putVarint(guesses.size());
-        for (Frame.Guess guess : guesses) {
+        for (DraftedTokens guess : guesses) {
             w.putLong(guess.session()).putVarint(guess.tokens().size());
             guess.tokens().forEach(w::putInt);
         }

@@ -18,8 +18,8 @@ public record BatchHead(long pipeline, Epoch epoch, int number, int stage, int l
     public static final int MAX_TOKENS = 4096;
 
     public BatchHead {
-        requireRange("stage", stage, 0, Frame.GenerationStarted.MAX_STAGES - 1);
-        requireRange("last stage", lastStage, stage, Frame.GenerationStarted.MAX_STAGES - 1);
+        requireRange("stage", stage, 0, GenerationFrame.GenerationStarted.MAX_STAGES - 1);
+        requireRange("last stage", lastStage, stage, GenerationFrame.GenerationStarted.MAX_STAGES - 1);
         requireRange("slices", slices.size(), 1, Slice.MAX_SLICES);
         slices = List.copyOf(slices);
         long tokens = 0;

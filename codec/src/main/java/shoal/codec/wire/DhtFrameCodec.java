@@ -17,15 +17,15 @@ final class DhtFrameCodec implements PayloadCodec {
     @Override
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
-            case PING -> new Frame.Ping();
-            case PONG -> new Frame.Pong();
-            case FIND_NODE -> new Frame.FindNode(c.readHash("target"));
-            case NODES -> new Frame.Nodes(readContacts(c));
-            case FIND_PROVIDERS -> new Frame.FindProviders(c.readHash("key"));
+            case PING -> new DhtFrame.Ping();
+            case PONG -> new DhtFrame.Pong();
+            case FIND_NODE -> new DhtFrame.FindNode(c.readHash("target"));
+            case NODES -> new DhtFrame.Nodes(readContacts(c));
+            case FIND_PROVIDERS -> new DhtFrame.FindProviders(c.readHash("key"));
             case PROVIDERS ->
-                new Frame.Providers(readList(c, "records", Frame.MAX_RECORDS, 3, () -> readRecord(c)), readContacts(c));
-            case ADD_PROVIDER -> new Frame.AddProvider(readRecord(c));
-            case PROVIDER_ADDED -> new Frame.ProviderAdded(readFlag(c, "kept"));
+                new DhtFrame.Providers(readList(c, "records", Frame.MAX_RECORDS, 3, () -> readRecord(c)), readContacts(c));
+            case ADD_PROVIDER -> new DhtFrame.AddProvider(readRecord(c));
+            case PROVIDER_ADDED -> new DhtFrame.ProviderAdded(readFlag(c, "kept"));
             default -> throw misplaced(type);
         };
     }
@@ -33,18 +33,18 @@ final class DhtFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.Ping() -> {}
-            case Frame.Pong() -> {}
-            case Frame.FindNode f -> w.putHash(f.target());
-            case Frame.Nodes f -> putContacts(w, f.contacts());
-            case Frame.FindProviders f -> w.putHash(f.key());
-            case Frame.Providers f -> {
+            case DhtFrame.Ping() -> {}
+            case DhtFrame.Pong() -> {}
+            case DhtFrame.FindNode f -> w.putHash(f.target());
+            case DhtFrame.Nodes f -> putContacts(w, f.contacts());
+            case DhtFrame.FindProviders f -> w.putHash(f.key());
+            case DhtFrame.Providers f -> {
                 w.putVarint(f.records().size());
                 f.records().forEach(record -> putRecord(w, record));
                 putContacts(w, f.closer());
             }
-            case Frame.AddProvider f -> putRecord(w, f.record());
-            case Frame.ProviderAdded f -> w.putByte(f.kept() ? 1 : 0);
+            case DhtFrame.AddProvider f -> putRecord(w, f.record());
+            case DhtFrame.ProviderAdded f -> w.putByte(f.kept() ? 1 : 0);
             default -> throw misplaced(frame.type());
         }
     }

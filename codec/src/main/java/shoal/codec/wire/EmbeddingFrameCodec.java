@@ -20,7 +20,7 @@ final class EmbeddingFrameCodec implements PayloadCodec {
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case EMBED ->
-                new Frame.Embed(
+                new EmbeddingFrame.Embed(
                         new TextBatchHead(
                                 c.readLong("pipeline"),
                                 readEpoch(c),
@@ -31,17 +31,17 @@ final class EmbeddingFrameCodec implements PayloadCodec {
                                 readFlag(c, "more")),
                         c.readSlice("input", c.remaining()));
             case EMBEDDED ->
-                new Frame.Embedded(
+                new EmbeddingFrame.Embedded(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readInt("batch"),
                         c.readSlice("vectors", c.remaining()));
             case ENCODE_PICTURE ->
-                new Frame.EncodePicture(
+                new EmbeddingFrame.EncodePicture(
                         readFile(c), c.readInt("width"), c.readInt("height"), c.readSlice("pixels", c.remaining()));
-            case PICTURE_VECTORS -> new Frame.PictureVectors(c.readSlice("vectors", c.remaining()));
+            case PICTURE_VECTORS -> new EmbeddingFrame.PictureVectors(c.readSlice("vectors", c.remaining()));
             case PICTURE_ROWS ->
-                new Frame.PictureRows(
+                new EmbeddingFrame.PictureRows(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readInt("micro-batch"),
@@ -49,7 +49,7 @@ final class EmbeddingFrameCodec implements PayloadCodec {
                         c.readInt("width"),
                         c.readSlice("rows", c.remaining()));
             case EMBED_FAILED ->
-                new Frame.EmbedFailed(
+                new EmbeddingFrame.EmbedFailed(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readInt("batch"),
@@ -62,24 +62,24 @@ final class EmbeddingFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.Embed(TextBatchHead head, ByteBuffer _) -> {
+            case EmbeddingFrame.Embed(TextBatchHead head, ByteBuffer _) -> {
                 w.putLong(head.pipeline()).putInt(head.epoch().number()).putInt(head.number());
                 w.putShort(head.stage()).putVarint(head.lengths().size());
                 head.lengths().forEach(w::putVarint);
                 w.putInt(head.position()).putByte(head.more() ? 1 : 0);
             }
-            case Frame.Embedded f ->
+            case EmbeddingFrame.Embedded f ->
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
-            case Frame.EncodePicture(Frame.FileEntry file, int width, int height, ByteBuffer _) -> {
+            case EmbeddingFrame.EncodePicture(FileEntry file, int width, int height, ByteBuffer _) -> {
                 w.putHash(file.infoHash()).putHash(file.piecesRoot()).putText(file.name());
                 w.putVarint(file.size()).putInt(width).putInt(height);
             }
-            case Frame.PictureVectors _ -> {}
-            case Frame.PictureRows f -> {
+            case EmbeddingFrame.PictureVectors _ -> {}
+            case EmbeddingFrame.PictureRows f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.microBatch());
                 w.putShort(f.firstRow()).putInt(f.width());
             }
-            case Frame.EmbedFailed f -> {
+            case EmbeddingFrame.EmbedFailed f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putInt(f.batch());
                 w.putVarint(f.code().number()).putText(f.message());
             }

@@ -21,33 +21,33 @@ final class ExpertFrameCodec implements PayloadCodec {
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case FOLLOW_EXPERTS ->
-                new Frame.FollowExperts(
+                new ExpertFrame.FollowExperts(
                         c.readHash("pieces root"), (int) c.readVarint("piece length", 0, Integer.MAX_VALUE));
             case EXPERTS_HELD ->
-                new Frame.ExpertsHeld(
+                new ExpertFrame.ExpertsHeld(
                         c.readText("order", Frame.MAX_TEXT_BYTES),
-                        ByteBuffer.wrap(c.readSizedBytes("in memory", Frame.ExpertsHeld.MAX_BITS_BYTES)),
-                        ByteBuffer.wrap(c.readSizedBytes("on disk", Frame.ExpertsHeld.MAX_BITS_BYTES)));
+                        ByteBuffer.wrap(c.readSizedBytes("in memory", ExpertFrame.ExpertsHeld.MAX_BITS_BYTES)),
+                        ByteBuffer.wrap(c.readSizedBytes("on disk", ExpertFrame.ExpertsHeld.MAX_BITS_BYTES)));
             case REQUEST_EXPERT ->
-                new Frame.RequestExpert(
+                new ExpertFrame.RequestExpert(
                         c.readHash("pieces root"), c.readUnsignedShort("layer"), c.readUnsignedShort("expert"));
-            case EXPERT_DATA -> new Frame.ExpertData(readFlag(c, "from memory"), c.readSlice("bytes", c.remaining()));
+            case EXPERT_DATA -> new ExpertFrame.ExpertData(readFlag(c, "from memory"), c.readSlice("bytes", c.remaining()));
             case RUN_EXPERT ->
-                new Frame.RunExpert(
+                new ExpertFrame.RunExpert(
                         c.readInt("number"),
                         c.readUnsignedShort("layer"),
                         c.readUnsignedShort("expert"),
                         c.readSlice("rows", c.remaining()));
-            case EXPERT_RESULT -> new Frame.ExpertResult(c.readInt("number"), c.readSlice("rows", c.remaining()));
+            case EXPERT_RESULT -> new ExpertFrame.ExpertResult(c.readInt("number"), c.readSlice("rows", c.remaining()));
             case EXPERT_WISH ->
-                new Frame.ExpertWish(
+                new ExpertFrame.ExpertWish(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readUnsignedShort("stage"),
-                        readList(c, "experts", Frame.ExpertReport.MAX_EXPERTS, 2, () -> ExpertId.read(c)),
+                        readList(c, "experts", ExpertFrame.ExpertReport.MAX_EXPERTS, 2, () -> ExpertId.read(c)),
                         c.readLong("session"));
             case EXPERT_REPORT ->
-                new Frame.ExpertReport(
+                new ExpertFrame.ExpertReport(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readUnsignedShort("stage"),
@@ -57,7 +57,7 @@ final class ExpertFrameCodec implements PayloadCodec {
                         readList(
                                 c,
                                 "experts",
-                                Frame.ExpertReport.MAX_EXPERTS,
+                                ExpertFrame.ExpertReport.MAX_EXPERTS,
                                 3,
                                 () -> new ExpertUse(
                                         ExpertId.read(c), (int) c.readVarint("tokens", 1, Integer.MAX_VALUE))));
@@ -68,15 +68,15 @@ final class ExpertFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.FollowExperts f -> w.putHash(f.piecesRoot()).putVarint(f.pieceLength());
-            case Frame.ExpertsHeld f ->
+            case ExpertFrame.FollowExperts f -> w.putHash(f.piecesRoot()).putVarint(f.pieceLength());
+            case ExpertFrame.ExpertsHeld f ->
                 w.putText(f.order()).putSizedBytes(Frame.copy(f.inMemory())).putSizedBytes(Frame.copy(f.onDisk()));
-            case Frame.RequestExpert f ->
+            case ExpertFrame.RequestExpert f ->
                 w.putHash(f.piecesRoot()).putShort(f.layer()).putShort(f.expert());
-            case Frame.ExpertData f -> w.putByte(f.fromMemory() ? 1 : 0);
-            case Frame.RunExpert f -> w.putInt(f.number()).putShort(f.layer()).putShort(f.expert());
-            case Frame.ExpertResult f -> w.putInt(f.number());
-            case Frame.ExpertWish f -> {
+            case ExpertFrame.ExpertData f -> w.putByte(f.fromMemory() ? 1 : 0);
+            case ExpertFrame.RunExpert f -> w.putInt(f.number()).putShort(f.layer()).putShort(f.expert());
+            case ExpertFrame.ExpertResult f -> w.putInt(f.number());
+            case ExpertFrame.ExpertWish f -> {
                 w.putLong(f.pipeline())
                         .putInt(f.epoch().number())
                         .putShort(f.stage())
@@ -84,7 +84,7 @@ final class ExpertFrameCodec implements PayloadCodec {
                 f.announced().forEach(id -> id.writeTo(w));
                 w.putLong(f.finished());
             }
-            case Frame.ExpertReport f -> {
+            case ExpertFrame.ExpertReport f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
                 f.counts().writeTo(w).putVarint(f.resumed().size());
                 f.resumed().forEach(w::putLong);

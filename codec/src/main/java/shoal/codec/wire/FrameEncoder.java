@@ -41,30 +41,30 @@ public final class FrameEncoder {
 
     private static @Nullable ByteBuffer bulkOf(Frame frame) {
         return switch (frame) {
-            case Frame.PieceData data -> data.data();
-            case Frame.ExpertData data -> data.bytes();
-            case Frame.RunExpert run -> run.rows();
-            case Frame.ExpertResult result -> result.rows();
-            case Frame.Activation activation -> activation.values();
-            case Frame.Embed texts -> texts.input();
-            case Frame.Embedded result -> result.vectors();
-            case Frame.KeyValues copied -> copied.pages();
-            case Frame.SnapshotPart part -> part.bytes();
-            case Frame.CopySlice slice -> slice.bytes();
-            case Frame.Metadata metadata -> metadata.pieceLayer();
-            case Frame.Prefix prefix -> prefix.message();
-            case Frame.Prefill prefill -> prefill.message();
-            case Frame.DoorAsk ask -> ask.body();
-            case Frame.EncodePicture picture -> picture.rgb();
-            case Frame.PictureVectors vectors -> vectors.values();
-            case Frame.PictureRows rows -> rows.values();
-            case Frame.DoorBytes more -> more.bytes();
-            case Frame.DoorMessage part -> part.message();
-            case Frame.Audit audit -> audit.message();
-            case Frame.Residency residency -> residency.report();
-            case Frame.Group group -> group.message();
-            case Frame.Records records -> records.message();
-            case Frame.Delivery delivery -> delivery.message();
+            case PieceFrame.PieceData data -> data.data();
+            case ExpertFrame.ExpertData data -> data.bytes();
+            case ExpertFrame.RunExpert run -> run.rows();
+            case ExpertFrame.ExpertResult result -> result.rows();
+            case BatchFrame.Activation activation -> activation.values();
+            case EmbeddingFrame.Embed texts -> texts.input();
+            case EmbeddingFrame.Embedded result -> result.vectors();
+            case KvCacheFrame.KeyValues copied -> copied.pages();
+            case KvCacheFrame.SnapshotPart part -> part.bytes();
+            case KvCacheFrame.CopySlice slice -> slice.bytes();
+            case PieceFrame.Metadata metadata -> metadata.pieceLayer();
+            case KvCacheFrame.Prefix prefix -> prefix.message();
+            case KvCacheFrame.Prefill prefill -> prefill.message();
+            case ProxyFrame.DoorAsk ask -> ask.body();
+            case EmbeddingFrame.EncodePicture picture -> picture.rgb();
+            case EmbeddingFrame.PictureVectors vectors -> vectors.values();
+            case EmbeddingFrame.PictureRows rows -> rows.values();
+            case ProxyFrame.DoorBytes more -> more.bytes();
+            case ProxyFrame.DoorMessage part -> part.message();
+            case BatchFrame.Audit audit -> audit.message();
+            case MembershipFrame.Residency residency -> residency.report();
+            case BatchFrame.Group group -> group.message();
+            case MembershipFrame.Records records -> records.message();
+            case MembershipFrame.Delivery delivery -> delivery.message();
             default -> null;
         };
     }

@@ -58,8 +58,8 @@ final class FrameFields {
         return new Epoch(c.readInt("epoch"));
     }
 
-    static Frame.FileEntry readFile(ByteCursor c) {
-        return new Frame.FileEntry(
+    static FileEntry readFile(ByteCursor c) {
+        return new FileEntry(
                 c.readHash("info-hash"),
                 c.readHash("pieces root"),
                 c.readText("file name", 255),
@@ -71,26 +71,26 @@ final class FrameFields {
                 c.readVarint("last layer", 0, LayerRange.MAX_LAYERS));
     }
 
-    static List<Frame.StageEntry> readStages(ByteCursor c) {
+    static List<StageEntry> readStages(ByteCursor c) {
         return readList(
                 c,
                 "stages",
-                Frame.GenerationStarted.MAX_STAGES,
+                GenerationFrame.GenerationStarted.MAX_STAGES,
                 34,
-                () -> new Frame.StageEntry(new NodeId(c.readHash("node")), readLayers(c)));
+                () -> new StageEntry(new NodeId(c.readHash("node")), readLayers(c)));
     }
 
-    static void putStages(ByteWriter w, List<Frame.StageEntry> stages) {
+    static void putStages(ByteWriter w, List<StageEntry> stages) {
         w.putVarint(stages.size());
-        for (Frame.StageEntry stage : stages) {
+        for (StageEntry stage : stages) {
             w.putHash(stage.node().hash());
             w.putVarint(stage.layers().first()).putVarint(stage.layers().last());
         }
     }
 
-    static Frame.StopReason readStopReason(ByteCursor c) {
+    static StopReason readStopReason(ByteCursor c) {
         int reason = c.readUnsignedByte("stop reason");
-        Frame.StopReason[] reasons = Frame.StopReason.values();
+        StopReason[] reasons = StopReason.values();
         if (reason >= reasons.length) {
             throw new MalformedException("stop reason is " + reason + ", allowed 0.." + (reasons.length - 1));
         }
@@ -101,9 +101,9 @@ final class FrameFields {
         return readList(
                 c,
                 "stop texts",
-                Frame.Generate.MAX_STOPS,
+                GenerationFrame.Generate.MAX_STOPS,
                 1,
-                () -> c.readText("stop text", Frame.Generate.MAX_STOP_BYTES));
+                () -> c.readText("stop text", GenerationFrame.Generate.MAX_STOP_BYTES));
     }
 
     static List<Integer> readTokens(ByteCursor c, String field, int max) {

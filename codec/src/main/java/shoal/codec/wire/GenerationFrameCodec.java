@@ -33,16 +33,16 @@ final class GenerationFrameCodec implements PayloadCodec {
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case GENERATE -> {
-                String prompt = c.readText("prompt", Frame.Generate.MAX_PROMPT_BYTES);
-                int maxTokens = (int) c.readVarint("max tokens", 1, Frame.Generate.MAX_TOKENS);
+                String prompt = c.readText("prompt", GenerationFrame.Generate.MAX_PROMPT_BYTES);
+                int maxTokens = (int) c.readVarint("max tokens", 1, GenerationFrame.Generate.MAX_TOKENS);
                 Sampling sampling = readSampling(c);
-                yield new Frame.Generate(prompt, maxTokens, sampling, readStops(c));
+                yield new GenerationFrame.Generate(prompt, maxTokens, sampling, readStops(c));
             }
             case GENERATION_STARTED ->
-                new Frame.GenerationStarted(
-                        readTokens(c, "prompt tokens", Frame.Generate.MAX_PROMPT_BYTES), readStages(c));
+                new GenerationFrame.GenerationStarted(
+                        readTokens(c, "prompt tokens", GenerationFrame.Generate.MAX_PROMPT_BYTES), readStages(c));
             case GENERATED_TOKEN ->
-                new Frame.GeneratedToken(
+                new GenerationFrame.GeneratedToken(
                         (int) c.readVarint("token", 0, Integer.MAX_VALUE),
                         c.readText("text", 32 * 1024),
                         readFloat(c, "log probability"),
@@ -53,30 +53,30 @@ final class GenerationFrameCodec implements PayloadCodec {
                                 1 + Sampling.MAX_LOGPROBS,
                                 1,
                                 () -> ByteBuffer.wrap(
-                                        c.readSizedBytes("bytes of a token", Frame.GeneratedToken.MAX_TOKEN_BYTES))));
+                                        c.readSizedBytes("bytes of a token", GenerationFrame.GeneratedToken.MAX_TOKEN_BYTES))));
             case GENERATION_DONE ->
-                new Frame.GenerationDone(
+                new GenerationFrame.GenerationDone(
                         readStopReason(c),
                         c.readText("text", 32 * 1024),
                         c.readVarint("first token micros", 0, Varint.MAX),
                         c.readVarint("total micros", 0, Varint.MAX),
                         readFlag(c, "exact"));
-            case ASK_PLAN -> new Frame.AskPlan((int) c.readVarint("sequences", 0, Frame.AskPlan.MAX_SEQUENCES + 1) - 1);
-            case PLAN -> new Frame.Plan(c.readText("plan", Frame.Plan.MAX_BYTES));
-            case ASK_SAMPLING -> new Frame.AskSampling();
-            case SAMPLING_DEFAULTS -> new Frame.SamplingDefaults(readSamplingValues(c));
-            case ASK_DUTY -> new Frame.AskDuty(c.readHash("model"));
+            case ASK_PLAN -> new GenerationFrame.AskPlan((int) c.readVarint("sequences", 0, GenerationFrame.AskPlan.MAX_SEQUENCES + 1) - 1);
+            case PLAN -> new GenerationFrame.Plan(c.readText("plan", GenerationFrame.Plan.MAX_BYTES));
+            case ASK_SAMPLING -> new GenerationFrame.AskSampling();
+            case SAMPLING_DEFAULTS -> new GenerationFrame.SamplingDefaults(readSamplingValues(c));
+            case ASK_DUTY -> new GenerationFrame.AskDuty(c.readHash("model"));
             case ON_DUTY ->
-                new Frame.OnDuty(
+                new GenerationFrame.OnDuty(
                         c.readHash("model"),
                         Duty.values()[(int) c.readVarint("duty", 0, Duty.values().length - 1)],
                         c.readText("reason", Frame.MAX_TEXT_BYTES));
-            case RESUME -> new Frame.Resume(Progress.read(c));
-            case TOKEN_CONTEXT -> new Frame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
-            case ASK_WAITING -> new Frame.AskWaiting();
-            case WAITING -> new Frame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
-            case WANT_RECEIPT -> new Frame.WantReceipt();
-            case RECEIPT -> new Frame.Receipt(c.readText("receipt", Frame.Receipt.MAX_BYTES));
+            case RESUME -> new GenerationFrame.Resume(Progress.read(c));
+            case TOKEN_CONTEXT -> new GenerationFrame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
+            case ASK_WAITING -> new GenerationFrame.AskWaiting();
+            case WAITING -> new GenerationFrame.Waiting(c.readText("reason", Frame.MAX_TEXT_BYTES));
+            case WANT_RECEIPT -> new GenerationFrame.WantReceipt();
+            case RECEIPT -> new GenerationFrame.Receipt(c.readText("receipt", GenerationFrame.Receipt.MAX_BYTES));
             default -> throw misplaced(type);
         };
     }
@@ -84,45 +84,45 @@ final class GenerationFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.Generate f -> {
+            case GenerationFrame.Generate f -> {
                 w.putText(f.prompt()).putVarint(f.maxTokens());
                 putSampling(w, f.sampling());
                 w.putVarint(f.stop().size());
                 f.stop().forEach(w::putText);
             }
-            case Frame.GenerationStarted f -> {
+            case GenerationFrame.GenerationStarted f -> {
                 w.putVarint(f.promptTokens().size());
                 f.promptTokens().forEach(w::putVarint);
                 putStages(w, f.stages());
             }
-            case Frame.GeneratedToken f -> {
+            case GenerationFrame.GeneratedToken f -> {
                 w.putVarint(f.token()).putText(f.text());
                 putFloat(w, f.logProbability());
                 putTop(w, f.top());
                 w.putVarint(f.bytes().size());
                 f.bytes().forEach(each -> w.putVarint(each.remaining()).putBytes(each.duplicate()));
             }
-            case Frame.GenerationDone f -> {
+            case GenerationFrame.GenerationDone f -> {
                 w.putByte(f.stopped().ordinal()).putText(f.text());
                 w.putVarint(f.firstTokenMicros()).putVarint(f.totalMicros());
                 w.putByte(f.exact() ? 1 : 0);
             }
-            case Frame.AskPlan f -> w.putVarint(f.sequences() + 1);
-            case Frame.Plan f -> w.putText(f.json());
-            case Frame.AskSampling _ -> {}
-            case Frame.SamplingDefaults f -> putSamplingValues(w, f.recommended());
-            case Frame.AskWaiting _ -> {}
-            case Frame.AskDuty f -> w.putHash(Objects.requireNonNullElse(f.model(), Hash256.ZERO));
-            case Frame.OnDuty f ->
+            case GenerationFrame.AskPlan f -> w.putVarint(f.sequences() + 1);
+            case GenerationFrame.Plan f -> w.putText(f.json());
+            case GenerationFrame.AskSampling _ -> {}
+            case GenerationFrame.SamplingDefaults f -> putSamplingValues(w, f.recommended());
+            case GenerationFrame.AskWaiting _ -> {}
+            case GenerationFrame.AskDuty f -> w.putHash(Objects.requireNonNullElse(f.model(), Hash256.ZERO));
+            case GenerationFrame.OnDuty f ->
                 w.putHash(f.model()).putByte(f.duty().ordinal()).putText(f.reason());
-            case Frame.Resume f -> f.progress().write(w);
-            case Frame.TokenContext f -> {
+            case GenerationFrame.Resume f -> f.progress().write(w);
+            case GenerationFrame.TokenContext f -> {
                 f.provenance().write(w);
                 putFloat(w, f.state().mu());
             }
-            case Frame.Waiting f -> w.putText(f.reason());
-            case Frame.WantReceipt _ -> {}
-            case Frame.Receipt f -> w.putText(f.json());
+            case GenerationFrame.Waiting f -> w.putText(f.reason());
+            case GenerationFrame.WantReceipt _ -> {}
+            case GenerationFrame.Receipt f -> w.putText(f.json());
             default -> throw misplaced(frame.type());
         }
     }

@@ -27,17 +27,17 @@ final class JournalFrameCodec implements PayloadCodec {
     @Override
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
-            case FOLLOW_JOURNAL -> new Frame.FollowJournal(c.readHash("model"));
-            case JOURNAL_OPENED -> new Frame.JournalOpened((int) c.readVarint("term", 1, Integer.MAX_VALUE));
-            case JOURNAL_PLACED -> new Frame.JournalPlaced(c.readText("order", Frame.MAX_TEXT_BYTES), readStages(c));
+            case FOLLOW_JOURNAL -> new JournalFrame.FollowJournal(c.readHash("model"));
+            case JOURNAL_OPENED -> new JournalFrame.JournalOpened((int) c.readVarint("term", 1, Integer.MAX_VALUE));
+            case JOURNAL_PLACED -> new JournalFrame.JournalPlaced(c.readText("order", Frame.MAX_TEXT_BYTES), readStages(c));
             case JOURNAL_BEGUN -> {
                 String id = c.readText("id", Frame.MAX_TEXT_BYTES);
                 String form = c.readText("form", Frame.MAX_TEXT_BYTES);
                 String user = c.readText("user", Frame.MAX_TEXT_BYTES);
-                List<Integer> prompt = readTokens(c, "prompt tokens", Frame.Generate.MAX_PROMPT_BYTES);
-                int maxTokens = (int) c.readVarint("max tokens", 1, Frame.Generate.MAX_TOKENS);
+                List<Integer> prompt = readTokens(c, "prompt tokens", GenerationFrame.Generate.MAX_PROMPT_BYTES);
+                int maxTokens = (int) c.readVarint("max tokens", 1, GenerationFrame.Generate.MAX_TOKENS);
                 Sampling sampling = readSampling(c);
-                yield new Frame.JournalBegun(
+                yield new JournalFrame.JournalBegun(
                         id,
                         form,
                         user,
@@ -50,15 +50,15 @@ final class JournalFrameCodec implements PayloadCodec {
                         c.readText("tools", Sampling.MAX_GRAMMAR_BYTES));
             }
             case JOURNAL_TOKEN ->
-                new Frame.JournalToken(
+                new JournalFrame.JournalToken(
                         c.readText("id", Frame.MAX_TEXT_BYTES),
                         (int) c.readVarint("token", 0, Integer.MAX_VALUE),
                         readFloat(c, "log probability"),
                         readTop(c),
                         new SamplingState(readFloat(c, "mu")));
             case JOURNAL_ENDED ->
-                new Frame.JournalEnded(c.readText("id", Frame.MAX_TEXT_BYTES), readFlag(c, "whole"), readStopReason(c));
-            case JOURNAL_HEARD -> new Frame.JournalHeard(c.readVarint("frames", 0, Varint.MAX));
+                new JournalFrame.JournalEnded(c.readText("id", Frame.MAX_TEXT_BYTES), readFlag(c, "whole"), readStopReason(c));
+            case JOURNAL_HEARD -> new JournalFrame.JournalHeard(c.readVarint("frames", 0, Varint.MAX));
             default -> throw misplaced(type);
         };
     }
@@ -66,13 +66,13 @@ final class JournalFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.FollowJournal f -> w.putHash(f.model());
-            case Frame.JournalOpened f -> w.putVarint(f.term());
-            case Frame.JournalPlaced f -> {
+            case JournalFrame.FollowJournal f -> w.putHash(f.model());
+            case JournalFrame.JournalOpened f -> w.putVarint(f.term());
+            case JournalFrame.JournalPlaced f -> {
                 w.putText(f.order());
                 putStages(w, f.stages());
             }
-            case Frame.JournalBegun f -> {
+            case JournalFrame.JournalBegun f -> {
                 w.putText(f.id()).putText(f.form()).putText(f.user());
                 w.putVarint(f.prompt().size());
                 f.prompt().forEach(w::putVarint);
@@ -82,15 +82,15 @@ final class JournalFrameCodec implements PayloadCodec {
                 f.stop().forEach(w::putText);
                 w.putByte(f.chances() ? 1 : 0).putText(f.continuation()).putText(f.tools());
             }
-            case Frame.JournalToken f -> {
+            case JournalFrame.JournalToken f -> {
                 w.putText(f.id()).putVarint(f.token());
                 putFloat(w, f.logProbability());
                 putTop(w, f.top());
                 putFloat(w, f.state().mu());
             }
-            case Frame.JournalEnded f ->
+            case JournalFrame.JournalEnded f ->
                 w.putText(f.id()).putByte(f.whole() ? 1 : 0).putByte(f.reason().ordinal());
-            case Frame.JournalHeard f -> w.putVarint(f.frames());
+            case JournalFrame.JournalHeard f -> w.putVarint(f.frames());
             default -> throw misplaced(frame.type());
         }
     }

@@ -20,17 +20,17 @@ final class KvCacheFrameCodec implements PayloadCodec {
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
             case KEY_VALUES ->
-                new Frame.KeyValues(
+                new KvCacheFrame.KeyValues(
                         c.readLong("pipeline"),
                         c.readHash("shard"),
                         new LayerRange(c.readUnsignedShort("first layer"), c.readUnsignedShort("last layer")),
                         c.readLong("session"),
                         c.readInt("first position"),
                         c.readInt("positions"),
-                        c.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
+                        c.readText("order", KvCacheFrame.KeyValues.MAX_ORDER_BYTES),
                         c.readSlice("pages", c.remaining()));
             case SNAPSHOT_PART ->
-                new Frame.SnapshotPart(
+                new KvCacheFrame.SnapshotPart(
                         c.readLong("pipeline"),
                         c.readHash("shard"),
                         new LayerRange(c.readUnsignedShort("first layer"), c.readUnsignedShort("last layer")),
@@ -38,18 +38,18 @@ final class KvCacheFrameCodec implements PayloadCodec {
                         c.readInt("length"),
                         c.readLong("size"),
                         c.readLong("offset"),
-                        c.readText("order", Frame.KeyValues.MAX_ORDER_BYTES),
+                        c.readText("order", KvCacheFrame.KeyValues.MAX_ORDER_BYTES),
                         c.readSlice("bytes", c.remaining()));
-            case COPY_SLICE -> new Frame.CopySlice(c.readSlice("bytes", c.remaining()));
-            case SLICE_TAKEN -> new Frame.SliceTaken();
+            case COPY_SLICE -> new KvCacheFrame.CopySlice(c.readSlice("bytes", c.remaining()));
+            case SLICE_TAKEN -> new KvCacheFrame.SliceTaken();
             case COPY_TO ->
-                new Frame.CopyTo(
+                new KvCacheFrame.CopyTo(
                         c.readLong("pipeline"),
                         readEpoch(c),
                         c.readUnsignedShort("stage"),
                         readFlag(c, "somebody") ? readContact(c) : null);
-            case PREFIX -> new Frame.Prefix(c.readSlice("message", c.remaining()));
-            case PREFILL -> new Frame.Prefill(c.readSlice("message", c.remaining()));
+            case PREFIX -> new KvCacheFrame.Prefix(c.readSlice("message", c.remaining()));
+            case PREFILL -> new KvCacheFrame.Prefill(c.readSlice("message", c.remaining()));
             default -> throw misplaced(type);
         };
     }
@@ -57,7 +57,7 @@ final class KvCacheFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.KeyValues f ->
+            case KvCacheFrame.KeyValues f ->
                 w.putLong(f.pipeline())
                         .putHash(f.shard())
                         .putShort(f.layers().first())
@@ -66,14 +66,14 @@ final class KvCacheFrameCodec implements PayloadCodec {
                         .putInt(f.firstPosition())
                         .putInt(f.positions())
                         .putText(f.order());
-            case Frame.SnapshotPart f -> {
+            case KvCacheFrame.SnapshotPart f -> {
                 w.putLong(f.pipeline()).putHash(f.shard());
                 w.putShort(f.layers().first()).putShort(f.layers().last());
                 w.putLong(f.session()).putInt(f.length());
                 w.putLong(f.size()).putLong(f.offset()).putText(f.order());
             }
-            case Frame.CopySlice _, Frame.SliceTaken _ -> {}
-            case Frame.CopyTo f -> {
+            case KvCacheFrame.CopySlice _, KvCacheFrame.SliceTaken _ -> {}
+            case KvCacheFrame.CopyTo f -> {
                 w.putLong(f.pipeline()).putInt(f.epoch().number()).putShort(f.stage());
                 Contact to = f.to();
                 w.putByte(to == null ? 0 : 1);
@@ -81,7 +81,7 @@ final class KvCacheFrameCodec implements PayloadCodec {
                     putContact(w, to);
                 }
             }
-            case Frame.Prefix _, Frame.Prefill _ -> {}
+            case KvCacheFrame.Prefix _, KvCacheFrame.Prefill _ -> {}
             default -> throw misplaced(frame.type());
         }
     }

@@ -19,26 +19,26 @@ final class MembershipFrameCodec implements PayloadCodec {
     @Override
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
-            case ENVELOPE -> new Frame.Envelope(c.readText("envelope", Frame.Envelope.MAX_BYTES));
+            case ENVELOPE -> new MembershipFrame.Envelope(c.readText("envelope", MembershipFrame.Envelope.MAX_BYTES));
             case REDEEM ->
-                new Frame.Redeem(
-                        c.readSlice("ticket", Frame.Redeem.TICKET_BYTES),
-                        c.readText("name", Frame.Redeem.MAX_NAME_BYTES),
+                new MembershipFrame.Redeem(
+                        c.readSlice("ticket", MembershipFrame.Redeem.TICKET_BYTES),
+                        c.readText("name", MembershipFrame.Redeem.MAX_NAME_BYTES),
                         c.readVarint("standby bytes", 0, Varint.MAX),
                         readFlag(c, "reachable"),
                         readEndpoints(c, Contact.MAX_ENDPOINTS));
             case ADMITTED ->
-                new Frame.Admitted(
-                        ByteBuffer.wrap(c.readSizedBytes("membership", Frame.Admitted.MAX_MEMBERSHIP_BYTES)),
+                new MembershipFrame.Admitted(
+                        ByteBuffer.wrap(c.readSizedBytes("membership", MembershipFrame.Admitted.MAX_MEMBERSHIP_BYTES)),
                         readRoster(c));
             case ROSTER -> readRoster(c);
-            case RESIDENCY -> new Frame.Residency(c.readSlice("report", c.remaining()));
+            case RESIDENCY -> new MembershipFrame.Residency(c.readSlice("report", c.remaining()));
             case MODELS ->
-                new Frame.Models(
-                        c.readHash("digest"), ByteBuffer.wrap(c.readSizedBytes("report", Frame.Models.MAX_BYTES)));
-            case ORDER -> new Frame.Order(c.readText("order", Frame.Order.MAX_BYTES));
-            case RECORDS -> new Frame.Records(c.readSlice("message", c.remaining()));
-            case DELIVERY -> new Frame.Delivery(c.readSlice("message", c.remaining()));
+                new MembershipFrame.Models(
+                        c.readHash("digest"), ByteBuffer.wrap(c.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)));
+            case ORDER -> new MembershipFrame.Order(c.readText("order", MembershipFrame.Order.MAX_BYTES));
+            case RECORDS -> new MembershipFrame.Records(c.readSlice("message", c.remaining()));
+            case DELIVERY -> new MembershipFrame.Delivery(c.readSlice("message", c.remaining()));
             default -> throw misplaced(type);
         };
     }
@@ -46,27 +46,27 @@ final class MembershipFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.Envelope f -> w.putText(f.json());
-            case Frame.Redeem f -> {
+            case MembershipFrame.Envelope f -> w.putText(f.json());
+            case MembershipFrame.Redeem f -> {
                 w.putBytes(f.ticket())
                         .putText(f.name())
                         .putVarint(f.standbyBytes())
                         .putByte(f.reachable() ? 1 : 0);
                 putEndpoints(w, f.addresses());
             }
-            case Frame.Admitted f -> write(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
-            case Frame.Models f -> w.putHash(f.digest()).putSizedBytes(Frame.copy(f.disk()));
-            case Frame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
-            case Frame.Residency _ -> {}
-            case Frame.Order f -> w.putText(f.json());
-            case Frame.Delivery _, Frame.Records _ -> {}
+            case MembershipFrame.Admitted f -> write(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
+            case MembershipFrame.Models f -> w.putHash(f.digest()).putSizedBytes(Frame.copy(f.disk()));
+            case MembershipFrame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
+            case MembershipFrame.Residency _ -> {}
+            case MembershipFrame.Order f -> w.putText(f.json());
+            case MembershipFrame.Delivery _, MembershipFrame.Records _ -> {}
             default -> throw misplaced(frame.type());
         }
     }
 
-    private static Frame.RosterNews readRoster(ByteCursor c) {
-        return new Frame.RosterNews(
-                ByteBuffer.wrap(c.readSizedBytes("roster", Frame.RosterNews.MAX_BYTES)),
-                c.readVarint("time", 0, Frame.RosterNews.MAX_SECONDS));
+    private static MembershipFrame.RosterNews readRoster(ByteCursor c) {
+        return new MembershipFrame.RosterNews(
+                ByteBuffer.wrap(c.readSizedBytes("roster", MembershipFrame.RosterNews.MAX_BYTES)),
+                c.readVarint("time", 0, MembershipFrame.RosterNews.MAX_SECONDS));
     }
 }

@@ -54,13 +54,13 @@ public record ModelPreset(
     public record Message(String role, String content) {}
 
     public ModelPreset {
-        Bounds.requireRange("stop texts", stop.size(), 0, Frame.Generate.MAX_STOPS);
+        Bounds.requireRange("stop texts", stop.size(), 0, GenerationFrame.Generate.MAX_STOPS);
         for (String text : stop) {
             Bounds.requireRange(
                     "bytes of a stop text",
                     text.getBytes(StandardCharsets.UTF_8).length,
                     1,
-                    Frame.Generate.MAX_STOP_BYTES);
+                    GenerationFrame.Generate.MAX_STOP_BYTES);
         }
         names = List.copyOf(names);
         messages = List.copyOf(messages);
@@ -126,7 +126,7 @@ public record ModelPreset(
 
     /** The limit of new tokens; 0 for none. */
     public int maxTokens() {
-        return (int) Math.clamp(parameters.getOrDefault(TOKEN_LIMIT, 0.0), 0, Frame.Generate.MAX_TOKENS);
+        return (int) Math.clamp(parameters.getOrDefault(TOKEN_LIMIT, 0.0), 0, GenerationFrame.Generate.MAX_TOKENS);
     }
 
     /** A conversation in OpenAI's form, after the system prompt and the messages. Its own system messages stay in front. */

@@ -15,10 +15,10 @@ import shoal.codec.metainfo.Metainfo;
  * @param adapter a LoRA adapter
  * @param draft Gemma 4's draft file
  */
-public record Overlays(Frame.@Nullable FileEntry adapter, Frame.@Nullable FileEntry draft) {
+public record Overlays(@Nullable FileEntry adapter, @Nullable FileEntry draft) {
     public static final Overlays NONE = new Overlays(null, null);
 
-    public List<Frame.FileEntry> all() {
+    public List<FileEntry> all() {
         return Stream.of(adapter, draft).filter(Objects::nonNull).toList();
     }
 
@@ -43,7 +43,7 @@ public record Overlays(Frame.@Nullable FileEntry adapter, Frame.@Nullable FileEn
         return write(write(out, adapter), draft);
     }
 
-    private static ByteWriter write(ByteWriter out, Frame.@Nullable FileEntry file) {
+    private static ByteWriter write(ByteWriter out, @Nullable FileEntry file) {
         return file == null
                 ? out.putVarint(0)
                 : out.putVarint(1)
@@ -57,10 +57,10 @@ public record Overlays(Frame.@Nullable FileEntry adapter, Frame.@Nullable FileEn
         return new Overlays(file(in), file(in));
     }
 
-    private static Frame.@Nullable FileEntry file(ByteCursor in) {
+    private static @Nullable FileEntry file(ByteCursor in) {
         return in.readVarint("has an overlay", 0, 1) == 0
                 ? null
-                : new Frame.FileEntry(
+                : new FileEntry(
                         in.readHash("info-hash"),
                         in.readHash("root"),
                         Metainfo.checkName(in.readText("file name", Frame.MAX_TEXT_BYTES)),

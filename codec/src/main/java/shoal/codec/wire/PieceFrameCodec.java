@@ -18,44 +18,44 @@ final class PieceFrameCodec implements PayloadCodec {
     @Override
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
-            case LIST_FILES -> new Frame.ListFiles();
-            case FILE_LIST -> new Frame.FileList(readList(c, "files", Frame.FileList.MAX_FILES, 66, () -> readFile(c)));
-            case REQUEST_METADATA -> new Frame.RequestMetadata(c.readHash("hash"));
+            case LIST_FILES -> new PieceFrame.ListFiles();
+            case FILE_LIST -> new PieceFrame.FileList(readList(c, "files", PieceFrame.FileList.MAX_FILES, 66, () -> readFile(c)));
+            case REQUEST_METADATA -> new PieceFrame.RequestMetadata(c.readHash("hash"));
             case METADATA -> {
-                int size = (int) c.readVarint("info size", 1, Frame.Metadata.MAX_INFO_BYTES);
-                yield new Frame.Metadata(c.readSlice("info", size), c.readSlice("piece layer", c.remaining()));
+                int size = (int) c.readVarint("info size", 1, PieceFrame.Metadata.MAX_INFO_BYTES);
+                yield new PieceFrame.Metadata(c.readSlice("info", size), c.readSlice("piece layer", c.remaining()));
             }
-            case FOLLOW -> new Frame.Follow(c.readHash("pieces root"));
+            case FOLLOW -> new PieceFrame.Follow(c.readHash("pieces root"));
             case HOLDING -> {
                 var root = c.readHash("pieces root");
-                int size = (int) c.readVarint("bitfield size", 0, Frame.Holding.MAX_BITFIELD_BYTES);
-                yield new Frame.Holding(root, c.readSlice("bitfield", size));
+                int size = (int) c.readVarint("bitfield size", 0, PieceFrame.Holding.MAX_BITFIELD_BYTES);
+                yield new PieceFrame.Holding(root, c.readSlice("bitfield", size));
             }
             case HAVE ->
-                new Frame.Have(c.readHash("pieces root"), (int) c.readVarint("first piece", 0, Integer.MAX_VALUE), (int)
+                new PieceFrame.Have(c.readHash("pieces root"), (int) c.readVarint("first piece", 0, Integer.MAX_VALUE), (int)
                         c.readVarint("piece count", 1, Integer.MAX_VALUE));
             case REQUEST_PIECE ->
-                new Frame.RequestPiece(c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
-                        c.readVarint("block count", 1, Frame.RequestPiece.MAX_BLOCKS));
+                new PieceFrame.RequestPiece(c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
+                        c.readVarint("block count", 1, PieceFrame.RequestPiece.MAX_BLOCKS));
             case PIECE_DATA ->
-                new Frame.PieceData(
+                new PieceFrame.PieceData(
                         c.readHash("pieces root"),
                         c.readVarint("first block", 0, Varint.MAX),
                         c.readSlice("data", c.remaining()));
             case PIECE_REFUSED ->
-                new Frame.PieceRefused(
+                new PieceFrame.PieceRefused(
                         c.readHash("pieces root"),
                         c.readVarint("first block", 0, Varint.MAX),
                         ErrorCode.ofNumber(c.readVarint("error code", 0, Varint.MAX)));
             case CANCEL_REQUEST ->
-                new Frame.CancelRequest(c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
-                        c.readVarint("block count", 1, Frame.RequestPiece.MAX_BLOCKS));
+                new PieceFrame.CancelRequest(c.readHash("pieces root"), c.readVarint("first block", 0, Varint.MAX), (int)
+                        c.readVarint("block count", 1, PieceFrame.RequestPiece.MAX_BLOCKS));
             case PLACED ->
-                new Frame.Placed(
+                new PieceFrame.Placed(
                         c.readHash("pieces root"), (int) c.readVarint("first piece", 0, Integer.MAX_VALUE), (int)
                                 c.readVarint("piece count", 1, Integer.MAX_VALUE));
-            case FOLLOWERS -> new Frame.Followers(c.readHash("pieces root"), readContacts(c));
-            case WORK -> Frame.Work.ofBits(c.readUnsignedByte("work"));
+            case FOLLOWERS -> new PieceFrame.Followers(c.readHash("pieces root"), readContacts(c));
+            case WORK -> PieceFrame.Work.ofBits(c.readUnsignedByte("work"));
             default -> throw misplaced(type);
         };
     }
@@ -63,39 +63,39 @@ final class PieceFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case Frame.ListFiles() -> {}
-            case Frame.FileList f -> {
+            case PieceFrame.ListFiles() -> {}
+            case PieceFrame.FileList f -> {
                 w.putVarint(f.files().size());
-                for (Frame.FileEntry file : f.files()) {
+                for (FileEntry file : f.files()) {
                     w.putHash(file.infoHash())
                             .putHash(file.piecesRoot())
                             .putText(file.name())
                             .putVarint(file.size());
                 }
             }
-            case Frame.RequestMetadata f -> w.putHash(f.hash());
-            case Frame.Metadata f -> w.putVarint(f.info().remaining()).putBytes(f.info());
-            case Frame.Follow f -> w.putHash(f.piecesRoot());
-            case Frame.Holding f ->
+            case PieceFrame.RequestMetadata f -> w.putHash(f.hash());
+            case PieceFrame.Metadata f -> w.putVarint(f.info().remaining()).putBytes(f.info());
+            case PieceFrame.Follow f -> w.putHash(f.piecesRoot());
+            case PieceFrame.Holding f ->
                 w.putHash(f.piecesRoot()).putVarint(f.bitfield().remaining()).putBytes(f.bitfield());
-            case Frame.Have f ->
+            case PieceFrame.Have f ->
                 w.putHash(f.piecesRoot()).putVarint(f.firstPiece()).putVarint(f.pieceCount());
-            case Frame.Placed f ->
+            case PieceFrame.Placed f ->
                 w.putHash(f.piecesRoot()).putVarint(f.firstPiece()).putVarint(f.pieceCount());
-            case Frame.Followers f -> {
+            case PieceFrame.Followers f -> {
                 w.putHash(f.piecesRoot());
                 putContacts(w, f.contacts());
             }
-            case Frame.RequestPiece f ->
+            case PieceFrame.RequestPiece f ->
                 w.putHash(f.piecesRoot()).putVarint(f.firstBlock()).putVarint(f.blockCount());
-            case Frame.PieceData f -> w.putHash(f.piecesRoot()).putVarint(f.firstBlock());
-            case Frame.PieceRefused f ->
+            case PieceFrame.PieceData f -> w.putHash(f.piecesRoot()).putVarint(f.firstBlock());
+            case PieceFrame.PieceRefused f ->
                 w.putHash(f.piecesRoot())
                         .putVarint(f.firstBlock())
                         .putVarint(f.code().number());
-            case Frame.CancelRequest f ->
+            case PieceFrame.CancelRequest f ->
                 w.putHash(f.piecesRoot()).putVarint(f.firstBlock()).putVarint(f.blockCount());
-            case Frame.Work f -> w.putByte(f.bits());
+            case PieceFrame.Work f -> w.putByte(f.bits());
             default -> throw misplaced(frame.type());
         }
     }

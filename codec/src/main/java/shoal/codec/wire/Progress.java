@@ -15,7 +15,7 @@ public record Progress(List<ChosenToken> tokens, Provenance provenance, int reco
     public static final Progress NONE = new Progress(List.of(), Provenance.NONE, 0);
 
     public Progress {
-        Bounds.requireRange("tokens", tokens.size(), 0, Frame.Generate.MAX_TOKENS);
+        Bounds.requireRange("tokens", tokens.size(), 0, GenerationFrame.Generate.MAX_TOKENS);
         Bounds.requireRange("recoveries", recoveries, 0, Integer.MAX_VALUE);
         tokens = List.copyOf(tokens);
     }
@@ -30,7 +30,7 @@ public record Progress(List<ChosenToken> tokens, Provenance provenance, int reco
         Provenance provenance = Provenance.read(in);
         int recoveries = (int) in.readVarint("recoveries", 0, Short.MAX_VALUE);
         return new Progress(
-                FrameDecoder.readList(in, "tokens", Frame.Generate.MAX_TOKENS, 10, () -> ChosenToken.read(in)),
+                FrameDecoder.readList(in, "tokens", GenerationFrame.Generate.MAX_TOKENS, 10, () -> ChosenToken.read(in)),
                 provenance,
                 recoveries);
     }

@@ -7,7 +7,7 @@ public final class Protocol {
 
     /**
      * What two different versions agree on, so that one can upgrade from the other. It never changes, and has only the frames of {@link
-     * StreamKind#CONTROL}, the DHT's ping, and a few {@link Frame.Order}s on {@link StreamKind#MEMBERS}.
+     * StreamKind#CONTROL}, the DHT's ping, and a few {@link MembershipFrame.Order}s on {@link StreamKind#MEMBERS}.
      */
     public static final String UPGRADE = "shoal/2";
 

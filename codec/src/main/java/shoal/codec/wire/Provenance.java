@@ -48,7 +48,7 @@ public record Provenance(String order, boolean exact) {
         return new Provenance(order, false);
     }
 
-    /** As {@link Frame.JournalPlaced#order}. */
+    /** As {@link JournalFrame.JournalPlaced#order}. */
     public String inJournal() {
         return equals(of(order)) ? order : INEXACT + order.hashCode();
     }

@@ -13,7 +13,7 @@ import java.util.List;
  * @param drafted what the tokens behind the first one are, where they are a guess: a token is chosen behind each, as long as the guess
  *     was right; empty for none
  * @param parent of a sequence that begins here as a copy of another one's first positions, up to firstPosition; 0 for none
- * @param copied whether a stage that lacks the positions before takes them up from {@link Frame.KeyValues} that it was sent
+ * @param copied whether a stage that lacks the positions before takes them up from {@link KvCacheFrame.KeyValues} that it was sent
  * @param snapshots the lengths, ascending, at which a stage holds snapshots afterwards: it takes those from firstPosition on, keeps
  *     earlier ones, and drops all others
  * @param guesses how many tokens the last stage's draft block is to guess after the chosen one
@@ -43,7 +43,7 @@ public record Slice(
     public static final int HIDDEN = -1;
 
     public Slice {
-        requireRange("first position", firstPosition, 0, Frame.Activation.MAX_POSITION);
+        requireRange("first position", firstPosition, 0, BatchFrame.Activation.MAX_POSITION);
         requireRange("tokens of a slice", tokenCount, 1, BatchHead.MAX_TOKENS);
         requireRange("drafted tokens", drafted.size(), 0, MAX_DRAFTED);
         if (!drafted.isEmpty() && (!sample || tokenCount != drafted.size() + 1)) {

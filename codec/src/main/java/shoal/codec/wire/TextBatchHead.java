@@ -20,8 +20,8 @@ public record TextBatchHead(
 
     public TextBatchHead {
         lengths = List.copyOf(lengths);
-        requireRange("stage", stage, 0, Frame.GenerationStarted.MAX_STAGES - 1);
-        requireRange("position", position, 0, Frame.Activation.MAX_POSITION);
+        requireRange("stage", stage, 0, GenerationFrame.GenerationStarted.MAX_STAGES - 1);
+        requireRange("position", position, 0, BatchFrame.Activation.MAX_POSITION);
         requireRange("texts", lengths.size(), 1, position > 0 || more ? 1 : MAX_TEXTS);
         lengths.forEach(length -> requireRange("tokens of a text", length, 1, MAX_TOKENS));
         requireRange("tokens", lengths.stream().mapToInt(Integer::intValue).sum(), 1, MAX_TOKENS);
@@ -29,7 +29,7 @@ public record TextBatchHead(
 
     /** The most tokens of a batch whose activations have this width. */
     public static int mostTokens(int hidden) {
-        return Math.min(MAX_TOKENS, Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / hidden);
+        return Math.min(MAX_TOKENS, BatchFrame.Activation.MAX_VALUES_BYTES / Float.BYTES / hidden);
     }
 
     public int tokenCount() {

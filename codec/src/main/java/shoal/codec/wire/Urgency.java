@@ -3,7 +3,7 @@ package shoal.codec.wire;
 import java.util.Collection;
 import java.util.Locale;
 
-/** What a machine's work is for, the most urgent first. Its place in this list is its bit in {@link Frame.Work}. */
+/** What a machine's work is for, the most urgent first. Its place in this list is its bit in {@link PieceFrame.Work}. */
 public enum Urgency {
     /** Computing an answer, and fetching what an answer or a command waits for. */
     NOW,

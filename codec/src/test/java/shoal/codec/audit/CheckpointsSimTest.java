@@ -1,5 +1,11 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.StopReason;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -32,7 +38,6 @@ import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 
 /** Answers of the real {@link Engine} in seeded worlds: a stage begins to lie at some token, checks come late or unclear, and the client may meet a stop text. */
@@ -56,14 +61,14 @@ class CheckpointsSimTest {
     @Test
     void anAnswerThatCanNeverBeCheckedFails() {
         var machine = new Checkpoints(new Checkpoints.Settings(4, 0, 1));
-        var inputs = new ArrayDeque<Input>(List.of(new Input.Token(1), new Input.Ended(Frame.StopReason.LENGTH)));
+        var inputs = new ArrayDeque<Input>(List.of(new Input.Token(1), new Input.Ended(StopReason.LENGTH)));
         var others = new ArrayList<Effect>();
         while (!inputs.isEmpty()) {
             for (Effect effect : machine.handle(inputs.remove(), 0)) {
                 switch (effect) {
                     case Effect.Check check -> inputs.add(new Input.Unclear(check.ticket(), "it does not sign"));
                     case Effect.Redo _ ->
-                        inputs.addAll(List.of(new Input.Token(1), new Input.Ended(Frame.StopReason.LENGTH)));
+                        inputs.addAll(List.of(new Input.Token(1), new Input.Ended(StopReason.LENGTH)));
                     default -> others.add(effect);
                 }
             }
@@ -134,7 +139,7 @@ class CheckpointsSimTest {
         }
 
         CheckOutcome answer(EngineEffect.Check asked) {
-            Frame.StageEntry stage = pipeline.entries().getFirst();
+            StageEntry stage = pipeline.entries().getFirst();
             if (unclear > 0 && random.nextInt(10) == 0) {
                 unclear--;
                 return new CheckOutcome.Unclear("a stage is lost", List.of());
@@ -157,7 +162,7 @@ class CheckpointsSimTest {
                 for (EngineEffect effect :
                         engine.handle(inputs.isEmpty() ? new EngineInput.Tick() : inputs.remove(), 0)) {
                     switch (effect) {
-                        case EngineEffect.Send(long _, Epoch _, NodeId _, Frame.TokenBatch batch) ->
+                        case EngineEffect.Send(long _, Epoch _, NodeId _, BatchFrame.TokenBatch batch) ->
                             batches.add(batch.head());
                         case EngineEffect.Check asked -> checks.add(asked);
                         case EngineEffect.BeginAudit wish -> {

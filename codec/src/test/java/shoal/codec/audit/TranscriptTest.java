@@ -1,5 +1,7 @@
 package shoal.codec.audit;
 
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -11,7 +13,6 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
@@ -80,7 +81,7 @@ class TranscriptTest {
 
     private static void choose(Transcript transcript, int position, SamplingState before) {
         transcript.chose(
-                new Frame.SampledToken(1, position, 10 + position, 0, List.of(), SamplingState.START),
+                new SessionToken(1, position, 10 + position, 0, List.of(), SamplingState.START),
                 Hash256.ZERO,
                 before,
                 () -> new Choosing(Sampling.GREEDY, 1, position, before, List.of()));

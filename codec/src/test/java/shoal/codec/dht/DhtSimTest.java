@@ -1,5 +1,7 @@
 package shoal.codec.dht;
 
+import shoal.codec.wire.DhtFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -25,7 +27,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.sim.SeedSource;
 import shoal.codec.sim.Seeds;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.SignedRecord;
 
@@ -208,9 +209,9 @@ class DhtSimTest {
                     }
                     garbage.add(new Contact(new NodeId(Hash256.of(id)), List.of(new Endpoint("192.0.2.1", 9))));
                 }
-                return question.frame() instanceof Frame.FindProviders
-                        ? new Frame.Providers(List.of(forged(key, liar.id, nodes.get(20).id)), garbage)
-                        : new Frame.Nodes(garbage);
+                return question.frame() instanceof DhtFrame.FindProviders
+                        ? new DhtFrame.Providers(List.of(forged(key, liar.id, nodes.get(20).id)), garbage)
+                        : new DhtFrame.Nodes(garbage);
             };
         }
         DhtWorld.Node asker = nodes.get(30);
@@ -363,7 +364,7 @@ class DhtSimTest {
             var record = new ProviderRecord(
                     Hash256.of(bytes), new Contact(stranger, at), new byte[200], DhtWorld.EPOCH, DhtWorld.EPOCH + 3600);
             node.machine.feed(
-                    new Dht.Received(stranger, at, 1_000_000 + i, new Frame.AddProvider(DhtWorld.pretend(record))));
+                    new Dht.Received(stranger, at, 1_000_000 + i, new DhtFrame.AddProvider(DhtWorld.pretend(record))));
         }
         assertEquals(ProviderRecordStore.MAX_RECORDS, node.dht.recordCount());
         assertTrue(node.dht.contactCount() <= 256 * KBucket.K, node.dht.contactCount() + " contacts");

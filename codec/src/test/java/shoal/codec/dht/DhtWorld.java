@@ -1,5 +1,7 @@
 package shoal.codec.dht;
 
+import shoal.codec.wire.DhtFrame;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -104,7 +106,7 @@ final class DhtWorld {
 
         private void ask(long requestId, Endpoint to, Frame request) {
             asked++;
-            askedForProviders += request instanceof Frame.FindProviders ? 1 : 0;
+            askedForProviders += request instanceof DhtFrame.FindProviders ? 1 : 0;
             network.send(endpoint, to, new Question(id, List.of(endpoint), requestId, request), 100);
         }
 

@@ -1,5 +1,7 @@
 package shoal.codec.group;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -12,7 +14,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 class GroupCodecTest {
     private static final LayerRange LAYERS = new LayerRange(3, 70);
@@ -48,11 +49,11 @@ class GroupCodecTest {
                 new GroupMessage.Expect(hash(2)),
                 new GroupMessage.Rate(25_000_000_000L),
                 new GroupMessage.Linked())) {
-            Frame.Group frame = GroupCodec.write(message);
+            BatchFrame.Group frame = GroupCodec.write(message);
             assertEquals(message, GroupCodec.read(frame));
             for (int size = 1; size < frame.message().remaining(); size++) {
                 ByteBuffer cut = frame.message().slice(0, size);
-                assertThrows(MalformedException.class, () -> GroupCodec.read(new Frame.Group(cut)));
+                assertThrows(MalformedException.class, () -> GroupCodec.read(new BatchFrame.Group(cut)));
             }
         }
     }

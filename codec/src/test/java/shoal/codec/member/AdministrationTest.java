@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
@@ -23,7 +25,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.sim.SeedSource;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /** The rules of docs/internals/FORMATS.md, by example and in swarms that are split at random. */
@@ -290,7 +291,7 @@ class AdministrationTest {
         Ledger ledger = Ledger.EMPTY.issue(
                 new Invitation(Hash256.sha256(ticket), Right.COMPUTE, nowSeconds, nowSeconds + 60, 1, true),
                 KEYS.get(by));
-        var wish = new Frame.Redeem(ByteBuffer.wrap(ticket), "m" + whom, 1, false, List.of());
+        var wish = new MembershipFrame.Redeem(ByteBuffer.wrap(ticket), "m" + whom, 1, false, List.of());
         Roster with = ledger.redeem(wish, KEYS.get(whom).id(), known.roster(), nowSeconds + 1, 100 + whom)
                 .roster();
         return known.act(new Act.Admit(with.member(KEYS.get(whom).id()).orElseThrow()), KEYS.get(by));

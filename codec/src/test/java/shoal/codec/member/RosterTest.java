@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -56,7 +58,7 @@ final class RosterTest {
 
     private Membership join(ByteBuffer ticket, int machine, boolean canStandBy, long now) {
         Ledger.Redeemed redeemed = ledger.redeem(
-                new Frame.Redeem(ticket, "attic\u001b", canStandBy ? 8 : 6, false, List.of()),
+                new MembershipFrame.Redeem(ticket, "attic\u001b", canStandBy ? 8 : 6, false, List.of()),
                 id(machine),
                 roster,
                 now,
@@ -271,7 +273,7 @@ final class RosterTest {
         ByteBuffer ticket = ByteBuffer.allocate(InvitationCode.TICKET_BYTES);
         Member member = ledger.issue(
                         new Invitation(Hash256.sha256(ticket.duplicate()), invited, NOW, NOW, 1, mayCoordinate), OWNER)
-                .redeem(new Frame.Redeem(ticket, "attic", room, false, List.of()), id(1), roster, NOW, 1)
+                .redeem(new MembershipFrame.Redeem(ticket, "attic", room, false, List.of()), id(1), roster, NOW, 1)
                 .roster()
                 .members()
                 .getLast();

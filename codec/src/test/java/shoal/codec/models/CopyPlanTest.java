@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.ArrayList;
@@ -15,7 +17,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.member.Member;
 import shoal.codec.models.MemberDisk.State;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 class CopyPlanTest {
@@ -63,7 +64,7 @@ class CopyPlanTest {
     @Test
     void theLastLivingWeightsCountThoughTheirProjectorIsOnAMachineThatIsOff() {
         ModelFiles weights = MODEL.files();
-        var projector = new Frame.FileEntry(Disks.hash("eye"), Disks.hash("eye"), "mmproj.gguf", SIZE);
+        var projector = new FileEntry(Disks.hash("eye"), Disks.hash("eye"), "mmproj.gguf", SIZE);
         var seeing = new ModelFiles(weights.weights(), projector, weights.facts(), List.of(), weights.shares());
         Bitfield all = Bitfield.all(Disks.PIECES);
         var both = new DiskReport(

@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -12,7 +14,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 class DeliveryTest {
     private static final long SECOND = 1_000_000_000L;
@@ -36,7 +37,7 @@ class DeliveryTest {
             assertEquals(message, Delivery.of(message.toFrame()));
             ByteBuffer bytes = message.toFrame().message();
             for (int size = 1; size < bytes.remaining(); size++) {
-                var cut = new Frame.Delivery(bytes.slice(0, size));
+                var cut = new MembershipFrame.Delivery(bytes.slice(0, size));
                 assertThrows(MalformedException.class, () -> Delivery.of(cut));
             }
         }

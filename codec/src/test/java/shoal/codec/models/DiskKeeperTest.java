@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
@@ -10,14 +12,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 
 /** What the cluster simulation does not draw: the files of {@code up}, loaded layers, and chores that fail. */
 class DiskKeeperTest {
     private static final Hash256 ROOT = Hash256.sha256(new byte[1]);
     private static final ModelFiles FILES = new ModelFiles(
-            new Frame.FileEntry(ROOT, ROOT, "a.gguf", 1),
+            new FileEntry(ROOT, ROOT, "a.gguf", 1),
             null,
             new ModelFiles.Facts("llama", "", 1, 1, 1, "", List.of()),
             List.of(),

@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -8,7 +10,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.member.Member;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 
@@ -36,7 +37,7 @@ final class Disks {
 
     static ModelEntry model(String name, long stamp, long size, NodeId source, boolean isOnHub) {
         var files = new ModelFiles(
-                new Frame.FileEntry(hash(name), hash(name), name + ".gguf", size),
+                new FileEntry(hash(name), hash(name), name + ".gguf", size),
                 null,
                 new ModelFiles.Facts("hash", "", 1, 1, 1, "", List.of()),
                 isOnHub

@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -22,7 +24,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 
@@ -33,7 +34,7 @@ final class ModelListTest {
 
     private static ModelFiles files(int number) {
         Hash256 hash = Hash256.sha256(new byte[number]);
-        var file = new Frame.FileEntry(hash, hash, "m.gguf", number);
+        var file = new FileEntry(hash, hash, "m.gguf", number);
         return new ModelFiles(
                 file,
                 number % 2 == 0 ? null : file,

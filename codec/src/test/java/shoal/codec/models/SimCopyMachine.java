@@ -1,5 +1,7 @@
 package shoal.codec.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -17,7 +19,6 @@ import shoal.codec.models.MirrorController.Effect;
 import shoal.codec.models.MirrorController.Input;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 /** One machine of a {@link CopyWorld}: a disk with a limit, the real {@link MirrorController}, and evictions that ask the real {@link CopyPlan}. */
@@ -260,7 +261,7 @@ final class SimCopyMachine {
                 due.stream().sorted().filter(copying::add).forEach(this::copy);
                 spread();
             }
-            case Effect.Drop(ModelFiles files, List<Frame.FileEntry> _) ->
+            case Effect.Drop(ModelFiles files, List<FileEntry> _) ->
                 evict(files.root(), isGone -> controller.feed(new Input.Dropped(files.root(), isGone)));
             case Effect.Remind(NodeId machine) -> {
                 SimCopyMachine other = world.machine(machine);

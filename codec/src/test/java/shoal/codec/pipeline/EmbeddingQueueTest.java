@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.EmbeddingFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -25,7 +27,6 @@ import shoal.codec.base.Epoch;
 import shoal.codec.pipeline.EmbeddingQueue.Effect;
 import shoal.codec.pipeline.EmbeddingQueue.Input;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;
 
 /** Runs the queue in virtual time against a stage whose vector is a hash of the text's tokens. */
@@ -33,7 +34,7 @@ class EmbeddingQueueTest {
     private static final Duration STALL = Duration.ofSeconds(60);
 
     private EmbeddingQueue queue = new EmbeddingQueue(1, new EmbeddingQueue.Settings(1, true, 4, STALL));
-    private final ArrayDeque<Frame.Embed> sent = new ArrayDeque<>();
+    private final ArrayDeque<EmbeddingFrame.Embed> sent = new ArrayDeque<>();
     private final Map<Long, Object> outcomes = new HashMap<>();
     private int[] unfinished = {};
     private int epoch;
@@ -95,8 +96,8 @@ class EmbeddingQueueTest {
         for (long request = 0; request < 5; request++) {
             feed(new Input.Submit(request, List.of(new int[1]), ""));
         }
-        feed(new Input.Failed(new Frame.EmbedFailed(1, new Epoch(epoch), 0, ErrorCode.CONTEXT, "too long")));
-        feed(new Input.Done(new Frame.Embedded(1, new Epoch(epoch), 1, ByteBuffer.allocate(3))));
+        feed(new Input.Failed(new EmbeddingFrame.EmbedFailed(1, new Epoch(epoch), 0, ErrorCode.CONTEXT, "too long")));
+        feed(new Input.Done(new EmbeddingFrame.Embedded(1, new Epoch(epoch), 1, ByteBuffer.allocate(3))));
         assertEquals(Map.of(0L, ErrorCode.CONTEXT, 1L, ErrorCode.INTERNAL, 4L, ErrorCode.BUSY), outcomes);
     }
 
@@ -150,7 +151,7 @@ class EmbeddingQueueTest {
         for (int texts : new int[] {3, 1}) {
             TextBatchHead head = sent.remove().head();
             assertEquals(texts, head.lengths().size());
-            feed(new Input.Failed(new Frame.EmbedFailed(1, head.epoch(), head.number(), ErrorCode.CONTEXT, "bad")));
+            feed(new Input.Failed(new EmbeddingFrame.EmbedFailed(1, head.epoch(), head.number(), ErrorCode.CONTEXT, "bad")));
         }
         answer();
         answer();
@@ -171,7 +172,7 @@ class EmbeddingQueueTest {
     }
 
     private void answer() {
-        Frame.Embed batch = sent.remove();
+        EmbeddingFrame.Embed batch = sent.remove();
         TextBatchHead head = batch.head();
         assertTrue(head.tokenCount() <= EmbeddingQueue.BATCH_TOKENS);
         var ids = batch.input().asIntBuffer();
@@ -182,7 +183,7 @@ class EmbeddingQueueTest {
             unfinished = head.isPart() ? text : unfinished;
             vectors.putFloat(hash(text));
         }
-        feed(new Input.Done(new Frame.Embedded(1, head.epoch(), head.number(), vectors.flip())));
+        feed(new Input.Done(new EmbeddingFrame.Embedded(1, head.epoch(), head.number(), vectors.flip())));
     }
 
     private void feed(Input input) {

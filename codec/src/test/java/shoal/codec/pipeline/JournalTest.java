@@ -1,5 +1,13 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.DhtFrame;
+
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.StopReason;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -82,7 +90,7 @@ final class JournalTest {
         assertFalse(answer.mayGoOn(false));
         journal.write(placed("y"));
         assertFalse(answer.mayGoOn(true), "it has bits of two orders");
-        journal.write(new Frame.JournalEnded("a", true, Frame.StopReason.EOS));
+        journal.write(new JournalFrame.JournalEnded("a", true, StopReason.EOS));
         assertTrue(answer.mayGoOn(false), "nothing is computed any more");
     }
 
@@ -100,14 +108,14 @@ final class JournalTest {
         journal.write(begun("a", 1));
         journal.write(token("a"));
         assertThrows(MalformedException.class, () -> journal.write(token("a")));
-        assertThrows(MalformedException.class, () -> journal.write(new Frame.Ping()));
+        assertThrows(MalformedException.class, () -> journal.write(new DhtFrame.Ping()));
         journal.write(token("of nobody"));
         for (int i = 1; i < Journal.MAX_ANSWERS; i++) {
             journal.write(begun("answer" + i, 1));
         }
         assertFalse(journal.hasRoom(1, 1));
         assertThrows(MalformedException.class, () -> journal.write(begun("one more", 1)));
-        journal.write(new Frame.JournalEnded("a", false, Frame.StopReason.STOP));
+        journal.write(new JournalFrame.JournalEnded("a", false, StopReason.STOP));
         assertTrue(journal.hasRoom(1, 1));
         assertFalse(journal.hasRoom((int) Journal.MAX_TOKENS, 1));
     }
@@ -116,23 +124,23 @@ final class JournalTest {
     void keepsSoManyThatAreWhole() {
         for (int i = 0; i <= Journal.MAX_WHOLE; i++) {
             journal.write(begun("answer" + i, 1));
-            journal.write(new Frame.JournalEnded("answer" + i, true, Frame.StopReason.STOP));
+            journal.write(new JournalFrame.JournalEnded("answer" + i, true, StopReason.STOP));
         }
         assertFalse(journal.has("answer0"));
         assertEquals(Journal.MAX_WHOLE, journal.answers().size());
     }
 
     private static Frame placed(String order) {
-        return new Frame.JournalPlaced(order, List.of(new Frame.StageEntry(ONE, new LayerRange(0, 1))));
+        return new JournalFrame.JournalPlaced(order, List.of(new StageEntry(ONE, new LayerRange(0, 1))));
     }
 
     private static Frame begun(String id, int maxTokens) {
-        return new Frame.JournalBegun(
+        return new JournalFrame.JournalBegun(
                 id, "", "", Collections.nCopies(3, 1), maxTokens, Sampling.GREEDY, List.of(), false, "NONE", "{}");
     }
 
     private static Frame token(String id) {
-        return new Frame.JournalToken(id, 1, 0, List.of(), SamplingState.START);
+        return new JournalFrame.JournalToken(id, 1, 0, List.of(), SamplingState.START);
     }
 
     @Test
@@ -140,7 +148,7 @@ final class JournalTest {
         journal.write(placed("x"));
         journal.write(begun("ended", 4));
         journal.write(begun("running", 4));
-        journal.write(new Frame.JournalEnded("ended", true, Frame.StopReason.EOS));
+        journal.write(new JournalFrame.JournalEnded("ended", true, StopReason.EOS));
         journal.write(placed("y"));
         assertEquals(
                 List.of(true, false),

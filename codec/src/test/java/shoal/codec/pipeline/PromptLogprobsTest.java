@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,7 +12,6 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
@@ -27,8 +28,8 @@ final class PromptLogprobsTest {
         return scores;
     }
 
-    private static Frame.SampledToken score(int position) {
-        return new Frame.SampledToken(1, position, 1, -1, List.of(), SamplingState.START);
+    private static SessionToken score(int position) {
+        return new SessionToken(1, position, 1, -1, List.of(), SamplingState.START);
     }
 
     @Test

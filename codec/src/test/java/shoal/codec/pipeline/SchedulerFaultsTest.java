@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
@@ -10,7 +12,6 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import shoal.codec.pipeline.Scheduler.Input;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 
 /** Stages that are late, lost or wrong. */
@@ -66,7 +67,7 @@ class SchedulerFaultsTest {
         assertEquals("1:0-5", stages.back(List.of()));
         assertEquals(
                 "release [1]; Fail(1, INTERNAL, the last stage left out a token)",
-                stages.back(List.of(new Frame.SampledToken(1, 9, 5, 0, List.of(), SamplingState.START))));
+                stages.back(List.of(new SessionToken(1, 9, 5, 0, List.of(), SamplingState.START))));
     }
 
     @Test

@@ -1,5 +1,9 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
@@ -11,7 +15,6 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.pipeline.Scheduler.Effect;
 import shoal.codec.pipeline.Scheduler.Input;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
@@ -32,8 +35,8 @@ class SchedulerOrderTest {
 
     private static int number(List<Effect> effects) {
         return effects.stream()
-                .filter(effect -> effect instanceof Effect.Send(Frame.TokenBatch _))
-                .map(effect -> (Frame.TokenBatch) ((Effect.Send) effect).frame())
+                .filter(effect -> effect instanceof Effect.Send(BatchFrame.TokenBatch _))
+                .map(effect -> (BatchFrame.TokenBatch) ((Effect.Send) effect).frame())
                 .findFirst()
                 .orElseThrow()
                 .head()
@@ -41,9 +44,9 @@ class SchedulerOrderTest {
     }
 
     private List<Effect> back(List<Effect> sent, int position, long micros) {
-        var token = new Frame.SampledToken(SESSION, position, 20, 0, List.of(), SamplingState.START);
+        var token = new SessionToken(SESSION, position, 20, 0, List.of(), SamplingState.START);
         return feed(
-                new Input.Done(new Frame.TokensSampled(
+                new Input.Done(new BatchFrame.TokensSampled(
                         PIPELINE,
                         Epoch.FIRST,
                         number(sent),

@@ -1,5 +1,9 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -17,7 +21,6 @@ import shoal.codec.pipeline.Scheduler.Input;
 import shoal.codec.serving.Brief;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
@@ -88,17 +91,17 @@ final class ScriptedStages {
                 .filter(Slice::sample)
                 .flatMap(slice -> IntStream.rangeClosed(
                                 slice.end() - slice.drafted().size(), slice.end())
-                        .mapToObj(position -> new Frame.SampledToken(
+                        .mapToObj(position -> new SessionToken(
                                 slice.session(), position, TOKEN, 0, List.of(), SamplingState.START)))
                 .toList());
     }
 
-    String back(List<Frame.SampledToken> tokens) {
+    String back(List<SessionToken> tokens) {
         BatchHead head = underWay.remove();
         int millis = 10 + head.slices().stream().mapToInt(Slice::tokenCount).sum() / tokensPerMilli;
         int stages = head.lastStage() + 1;
         pass(Duration.ofMillis((long) stages * millis + linkMillis));
-        return feed(new Input.Done(new Frame.TokensSampled(
+        return feed(new Input.Done(new BatchFrame.TokensSampled(
                 7, head.epoch(), head.number(), Collections.nCopies(stages, 1000 * millis), tokens)));
     }
 
@@ -122,7 +125,7 @@ final class ScriptedStages {
     String fail(ErrorCode code, long session) {
         BatchHead head = underWay.remove();
         return feed(
-                new Input.Failed(new Frame.StageFailed(7, head.epoch(), head.number(), List.of(session), code, "no")));
+                new Input.Failed(new BatchFrame.StageFailed(7, head.epoch(), head.number(), List.of(session), code, "no")));
     }
 
     void pass(Duration time) {
@@ -147,14 +150,14 @@ final class ScriptedStages {
 
     private String take(Effect effect) {
         return switch (effect) {
-            case Effect.Send(Frame.TokenBatch batch) -> send(batch.head());
-            case Effect.SendAgain(Frame.Replay replay) -> "replay " + send(replay.head());
-            case Effect.Send(Frame.OpenSequence open) -> {
+            case Effect.Send(BatchFrame.TokenBatch batch) -> send(batch.head());
+            case Effect.SendAgain(BatchFrame.Replay replay) -> "replay " + send(replay.head());
+            case Effect.Send(BatchFrame.OpenSequence open) -> {
                 opened.add(open.session());
                 yield "";
             }
             case Effect.Send _, Effect.Proven _ -> "";
-            case Effect.Release(Frame.Release release) -> "release " + release.sessions();
+            case Effect.Release(BatchFrame.Release release) -> "release " + release.sessions();
             case Effect.Emit emit -> "token of " + emit.session();
             case Effect.Guess wish -> {
                 guess = wish;

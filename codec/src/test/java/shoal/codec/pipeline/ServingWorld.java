@@ -1,5 +1,11 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.DraftedTokens;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -259,8 +265,8 @@ final class ServingWorld extends PlainSurroundings {
     }
 
     /** Adds what the last stage's draft block would. */
-    private Frame.TokensSampled withGuesses(Frame.TokensSampled result) {
-        var guesses = new ArrayList<Frame.Guess>();
+    private BatchFrame.TokensSampled withGuesses(BatchFrame.TokensSampled result) {
+        var guesses = new ArrayList<DraftedTokens>();
         for (Slice slice : heads.get(result.microBatch()).slices()) {
             if (slice.guesses() > 0) {
                 Answer answer = answers.get(slice.session());
@@ -269,15 +275,15 @@ final class ServingWorld extends PlainSurroundings {
                                 answer.tokens.stream(),
                                 result.tokens().stream()
                                         .filter(token -> token.session() == slice.session())
-                                        .map(Frame.SampledToken::token))
+                                        .map(SessionToken::token))
                         .flatMapToInt(part -> part.mapToInt(Integer::intValue))
                         .toArray();
                 int[] guessed = Arrays.copyOf(draft(tokens, slice.guesses()), slice.guesses());
-                guesses.add(new Frame.Guess(
+                guesses.add(new DraftedTokens(
                         slice.session(), Arrays.stream(guessed).boxed().toList()));
             }
         }
-        return new Frame.TokensSampled(
+        return new BatchFrame.TokensSampled(
                 result.pipeline(), result.epoch(), result.microBatch(), result.busyMicros(), result.tokens(), guesses);
     }
 
@@ -462,15 +468,15 @@ final class ServingWorld extends PlainSurroundings {
 
     @Override
     public int rowWidth(int layer) {
-        return Frame.Activation.MAX_VALUES_BYTES / Float.BYTES / frameTokens;
+        return BatchFrame.Activation.MAX_VALUES_BYTES / Float.BYTES / frameTokens;
     }
 
     private void carryOut(EngineEffect effect) {
         switch (meaning(effect)) {
             case EngineEffect.Send(long _, Epoch _, NodeId node, Frame frame) -> {
-                if (frame instanceof Frame.TokenBatch(BatchHead head, List<Integer> tokens)) {
+                if (frame instanceof BatchFrame.TokenBatch(BatchHead head, List<Integer> tokens)) {
                     sent(head, tokens.size());
-                } else if (frame instanceof Frame.Replay(BatchHead head)) {
+                } else if (frame instanceof BatchFrame.Replay(BatchHead head)) {
                     sent(head, 0);
                 }
                 toStage(-1, ids.indexOf(node), frame);
@@ -575,16 +581,16 @@ final class ServingWorld extends PlainSurroundings {
                     if (!machine.alive) {
                         return;
                     }
-                    if (frame instanceof Frame.Barrier) {
+                    if (frame instanceof BatchFrame.Barrier) {
                         back.accept(frame);
                         return;
                     }
-                    if (!(frame instanceof Frame.TokenBatch || frame instanceof Frame.Activation)) {
+                    if (!(frame instanceof BatchFrame.TokenBatch || frame instanceof BatchFrame.Activation)) {
                         machine.take(frame, 0, next -> toStage(slot, slot + 1, next), back);
                         return;
                     }
                     int micros = micros(
-                            frame instanceof Frame.TokenBatch batch ? batch.head() : ((Frame.Activation) frame).head());
+                            frame instanceof BatchFrame.TokenBatch batch ? batch.head() : ((BatchFrame.Activation) frame).head());
                     longestStageMicros = Math.max(longestStageMicros, micros);
                     busyUntil[slot] = Math.max(busyUntil[slot], simulation.nowNanos()) + 1000L * micros;
                     simulation.at(busyUntil[slot], () -> {
@@ -597,7 +603,7 @@ final class ServingWorld extends PlainSurroundings {
     }
 
     private void overLink(int from, Frame frame) {
-        if (activationMicros == 0 || !(frame instanceof Frame.Activation activation)) {
+        if (activationMicros == 0 || !(frame instanceof BatchFrame.Activation activation)) {
             toStage(from, from + 1, frame);
             return;
         }
@@ -620,15 +626,15 @@ final class ServingWorld extends PlainSurroundings {
                 stages,
                 -1,
                 () -> {
-                    if (frame instanceof Frame.TokensSampled result) {
+                    if (frame instanceof BatchFrame.TokensSampled result) {
                         underWay.remove(result.microBatch());
-                    } else if (frame instanceof Frame.StageFailed failure) {
+                    } else if (frame instanceof BatchFrame.StageFailed failure) {
                         underWay.remove(failure.microBatch());
                     }
-                    hearsBarrier = frame instanceof Frame.Barrier;
+                    hearsBarrier = frame instanceof BatchFrame.Barrier;
                     driver.feed(new EngineInput.Heard(
                             ids.get(slot),
-                            frame instanceof Frame.TokensSampled result ? withGuesses(result) : (FromStage) frame));
+                            frame instanceof BatchFrame.TokensSampled result ? withGuesses(result) : (FromStage) frame));
                     hearsBarrier = false;
                 },
                 epoch);

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,7 +14,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.draft.StepCosts;
 import shoal.codec.pipeline.Scheduler.Input;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
@@ -102,7 +103,7 @@ class SpeculativeDecodingTest {
         stages.submit(1, 4, 900);
         stages.back();
         stages.expire();
-        assertTrue(stages.back(List.of(new Frame.SampledToken(1, 5, 9, 0, List.of(), SamplingState.START)))
+        assertTrue(stages.back(List.of(new SessionToken(1, 5, 9, 0, List.of(), SamplingState.START)))
                 .startsWith("1:5-"));
         assertFalse(stages.fail(ErrorCode.INTERNAL, 1).contains("Fail"));
         assertTrue(stages.back().contains("token of 1; token of 1"));

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -8,7 +10,6 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 class StageLedgerTest {
@@ -58,7 +59,7 @@ class StageLedgerTest {
         ledger.join(Epoch.FIRST);
         ledger.computed(head(Epoch.FIRST, Integer.MAX_VALUE, new Slice(5, 0, 4, true)));
         ledger.computed(head(Epoch.FIRST, Integer.MIN_VALUE, new Slice(6, 0, 4, true)));
-        assertEquals(List.of(5L), ledger.release(new Frame.Release(1, Integer.MIN_VALUE, List.of(5L, 6L, 7L))));
+        assertEquals(List.of(5L), ledger.release(new BatchFrame.Release(1, Integer.MIN_VALUE, List.of(5L, 6L, 7L))));
         assertEquals(0, ledger.length(5));
         assertEquals(4, ledger.length(6));
         assertEquals(1, ledger.sequences());

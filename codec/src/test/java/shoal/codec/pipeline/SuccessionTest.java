@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.LivenessFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -17,7 +19,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Succession.Effect;
 import shoal.codec.pipeline.Succession.Input;
 import shoal.codec.serving.Brief;
-import shoal.codec.wire.Frame;
 
 final class SuccessionTest {
     private static final NodeId LEADER = id('5');
@@ -119,7 +120,7 @@ final class SuccessionTest {
     }
 
     private List<Effect> backs(char node, NodeId holder, int silenceMillis, int fence) {
-        return feed(new Input.Reported(id(node), new Frame.Lease(holder, 1, true, silenceMillis, fence)));
+        return feed(new Input.Reported(id(node), new LivenessFrame.Lease(holder, 1, true, silenceMillis, fence)));
     }
 
     @Test
@@ -186,7 +187,7 @@ final class SuccessionTest {
     void ofTwoPrimariesTheOneWithMoreNodesStaysAndThenTheSettledOne() {
         feed(new Input.Begin(true));
         backs('a', SELF, 0, 0);
-        var unsettled = new Frame.Lease(ELDER, 1, false, 0, 9);
+        var unsettled = new LivenessFrame.Lease(ELDER, 1, false, 0, 9);
         assertEquals(List.of(), feed(new Input.Reported(id('b'), unsettled)));
         assertEquals(List.of(new Effect.Work(2)), feed(new Input.Outranked(1)));
         assertTrue(feed(new Input.Reported(id('c'), unsettled)).contains(new Effect.Rest()));

@@ -1,5 +1,9 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.LivenessFrame;
+
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -39,7 +43,6 @@ import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 
 /**
@@ -139,7 +142,7 @@ final class UpkeepWorld extends PlainSurroundings {
             known = true;
             feed(new UpkeepInput.Came(member()));
             driver.feed(new CoordinatorInput.Election(
-                    new Succession.Input.Reported(id, new Frame.Lease(self().id(), 1, true, 0, 0))));
+                    new Succession.Input.Reported(id, new LivenessFrame.Lease(self().id(), 1, true, 0, 0))));
             if (leaving) {
                 feed(new UpkeepInput.WantsToLeave(id));
             }
@@ -296,7 +299,7 @@ final class UpkeepWorld extends PlainSurroundings {
                 answers(demand);
             }
             case EngineEffect.Join wish -> driver.feed(joined(wish.engine(), wish.pipeline(), offer.getAsInt()));
-            case EngineEffect.Send(long _, Epoch _, NodeId _, Frame.TokenBatch batch) -> fly(batch.head());
+            case EngineEffect.Send(long _, Epoch _, NodeId _, BatchFrame.TokenBatch batch) -> fly(batch.head());
             case EngineEffect.Tell(long request, RequestEvent.End _) -> answers.remove(request);
             default -> {}
         }

@@ -1,5 +1,7 @@
 package shoal.codec.prefix;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -12,7 +14,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 
 class KvMessageTest {
     private static final LayerRange LAYERS = new LayerRange(4, 7);
@@ -43,7 +44,7 @@ class KvMessageTest {
             ByteBuffer bytes = message.toFrame().message();
             assertThrows(
                     MalformedException.class,
-                    () -> KvMessage.of(new Frame.Prefix(bytes.slice(0, bytes.remaining() / 2))));
+                    () -> KvMessage.of(new KvCacheFrame.Prefix(bytes.slice(0, bytes.remaining() / 2))));
         }
     }
 }

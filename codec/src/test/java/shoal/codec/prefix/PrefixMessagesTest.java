@@ -1,5 +1,7 @@
 package shoal.codec.prefix;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -41,7 +43,7 @@ class PrefixMessagesTest {
                 new PrefixMessage.Return(HASH),
                 new PrefixMessage.Purge(HASH),
                 new PrefixMessage.Done())) {
-            check(message, message.toFrame().message(), bytes -> PrefixMessage.of(new Frame.Prefix(bytes)));
+            check(message, message.toFrame().message(), bytes -> PrefixMessage.of(new KvCacheFrame.Prefix(bytes)));
         }
     }
 
@@ -55,7 +57,7 @@ class PrefixMessagesTest {
                 new PrefillMessage.Read("q8_0", List.of(1, 70_000)),
                 new PrefillMessage.Block(1, 2, true, 16, 32, 100, 90, ByteBuffer.wrap(new byte[10])),
                 new PrefillMessage.End())) {
-            check(message, message.toFrame().message(), bytes -> PrefillMessage.of(new Frame.Prefill(bytes)));
+            check(message, message.toFrame().message(), bytes -> PrefillMessage.of(new KvCacheFrame.Prefill(bytes)));
         }
     }
 

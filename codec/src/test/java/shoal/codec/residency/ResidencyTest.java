@@ -1,5 +1,7 @@
 package shoal.codec.residency;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -23,7 +25,6 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.sim.SimMachine;
 import shoal.codec.sim.Simulation;
-import shoal.codec.wire.Frame;
 
 /** One machine's decisions. {@code ClusterSimTest} has several machines, and faults. */
 class ResidencyTest {
@@ -258,10 +259,10 @@ class ResidencyTest {
         ask("b");
         Report report = residency.report(simulation.nowNanos());
         ByteBuffer bytes = report.toFrame().report();
-        assertEquals(report, Report.of(new Frame.Residency(bytes)));
+        assertEquals(report, Report.of(new MembershipFrame.Residency(bytes)));
         IntStream.range(1, bytes.remaining())
                 .forEach(length -> assertThrows(
-                        MalformedException.class, () -> Report.of(new Frame.Residency(bytes.slice(0, length)))));
+                        MalformedException.class, () -> Report.of(new MembershipFrame.Residency(bytes.slice(0, length)))));
     }
 
     @Test

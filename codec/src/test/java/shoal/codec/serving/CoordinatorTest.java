@@ -1,5 +1,11 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.LivenessFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -26,7 +32,6 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /** A model of one layer on node a. Node f is another coordinator. */
 class CoordinatorTest extends ScriptedNodes {
@@ -58,7 +63,7 @@ class CoordinatorTest extends ScriptedNodes {
     }
 
     private String backs(NodeId holder) {
-        return elect(new Succession.Input.Reported(id(0), new Frame.Lease(holder, 1, true, 0, 0)));
+        return elect(new Succession.Input.Reported(id(0), new LivenessFrame.Lease(holder, 1, true, 0, 0)));
     }
 
     private String begin(boolean leads) {
@@ -180,7 +185,7 @@ class CoordinatorTest extends ScriptedNodes {
     /** A second node takes minutes to fetch the layer. */
     private void beginLongMove() {
         tell(new UpkeepInput.Came(new Member(id(1), 1064, null, Set.of(), Set.of(), "")));
-        elect(new Succession.Input.Reported(id(1), new Frame.Lease(self().id(), 1, true, 0, 0)));
+        elect(new Succession.Input.Reported(id(1), new LivenessFrame.Lease(self().id(), 1, true, 0, 0)));
         tell(new UpkeepInput.WantsToLeave(id(0)));
         tell(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), CUT, List.of(id(1)), 0, 64));
         assertEquals(id(1), last(UpkeepEffect.Load.class).node());
@@ -252,7 +257,7 @@ class CoordinatorTest extends ScriptedNodes {
         sendCanary();
         after(50);
         assertEquals("NOT_READY LOADING", state());
-        feed(new EngineInput.Heard(id(0), new Frame.Computing(underWay.element().pipeline(), Epoch.FIRST)));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(underWay.element().pipeline(), Epoch.FIRST)));
         after(19);
         assertEquals("TAKING_OVER LOADING", state());
         after(1);
@@ -276,7 +281,7 @@ class CoordinatorTest extends ScriptedNodes {
         BatchHead head = underWay.element();
         feed(new EngineInput.Heard(
                 id(0),
-                new Frame.StageFailed(
+                new BatchFrame.StageFailed(
                         head.pipeline(),
                         head.epoch(),
                         head.number(),
@@ -328,10 +333,10 @@ class CoordinatorTest extends ScriptedNodes {
     void aStandbyTakesOverTheLeadersStagesAndDoesNotWarmThemUp() {
         begin(false);
         assertEquals("NOT_READY STARTING", state());
-        assertEquals("Follow(f)", feed(new CoordinatorInput.JournalFrame(id(5), new Frame.JournalOpened(3))));
+        assertEquals("Follow(f)", feed(new CoordinatorInput.JournalFrame(id(5), new JournalFrame.JournalOpened(3))));
         feed(new CoordinatorInput.JournalFrame(
                 id(5),
-                new Frame.JournalPlaced("cpu", pipeline(epoch, IntStream.of(0)).entries())));
+                new JournalFrame.JournalPlaced("cpu", pipeline(epoch, IntStream.of(0)).entries())));
         assertEquals("STANDING_BY STANDS_BY", state());
         assertEquals(
                 "the swarm is not ready here: this coordinator stands by for coordinator f.",
@@ -371,7 +376,7 @@ class CoordinatorTest extends ScriptedNodes {
         submit(1, 3, 1);
         join();
         after(50);
-        feed(new EngineInput.Heard(id(0), new Frame.Computing(underWay.element().pipeline(), new Epoch(1))));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(underWay.element().pipeline(), new Epoch(1))));
         after(50);
         assertEquals(1, coordinator.requestCount());
     }

@@ -1,5 +1,11 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -25,7 +31,6 @@ import shoal.codec.pipeline.Scheduler;
 import shoal.codec.prefix.KvTransferPlanner;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
@@ -85,7 +90,7 @@ class EngineTest extends PlainSurroundings {
     }
 
     private void sample(int node, int microBatch) {
-        feed(sampled(id(node), all(Frame.TokenBatch.class).get(microBatch).head(), _ -> 5));
+        feed(sampled(id(node), all(BatchFrame.TokenBatch.class).get(microBatch).head(), _ -> 5));
     }
 
     private List<ErrorCode> failures() {
@@ -164,7 +169,7 @@ class EngineTest extends PlainSurroundings {
         submit(1, 3);
         submit(2, 3);
         feed(new EngineInput.Heard(
-                id(1), new Frame.StageFailed(NUMBER, new Epoch(1), 0, List.of(), ErrorCode.DAMAGED, "a bit")));
+                id(1), new BatchFrame.StageFailed(NUMBER, new Epoch(1), 0, List.of(), ErrorCode.DAMAGED, "a bit")));
         assertEquals(List.of(ErrorCode.DAMAGED, ErrorCode.DAMAGED), failures());
         assertEquals(1, all(EngineEffect.PurgePrefixes.class).size());
         assertEquals(0, engine.load().scheduler().kept());
@@ -175,11 +180,11 @@ class EngineTest extends PlainSurroundings {
         place(1, 2);
         submit(1, 3);
         submit(2, 3);
-        feed(new EngineInput.Unsent(NUMBER, all(Frame.OpenSequence.class).getFirst(), "it threw"));
+        feed(new EngineInput.Unsent(NUMBER, all(BatchFrame.OpenSequence.class).getFirst(), "it threw"));
         assertEquals(List.of(ErrorCode.INTERNAL), failures());
         assertEquals(1, engine.size());
         feed(new EngineInput.Submit(Request.embedding(3, "", List.of(new int[] {1}))));
-        feed(new EngineInput.Unsent(NUMBER, all(Frame.Embed.class).getFirst(), "it threw"));
+        feed(new EngineInput.Unsent(NUMBER, all(EmbeddingFrame.Embed.class).getFirst(), "it threw"));
         assertEquals(List.of(ErrorCode.INTERNAL, ErrorCode.INTERNAL), failures());
         assertEquals(1, engine.size());
     }
@@ -206,7 +211,7 @@ class EngineTest extends PlainSurroundings {
     @Test
     void anEngineWithoutStagesHearsNobody() {
         feed(new EngineInput.Heard(
-                id(1), new Frame.StageFailed(NUMBER, Epoch.FIRST, 0, List.of(), ErrorCode.DAMAGED, "a bit")));
+                id(1), new BatchFrame.StageFailed(NUMBER, Epoch.FIRST, 0, List.of(), ErrorCode.DAMAGED, "a bit")));
         assertEquals(List.of(), effects);
     }
 
@@ -220,7 +225,7 @@ class EngineTest extends PlainSurroundings {
     }
 
     private void sampleLast(int node) {
-        sample(node, all(Frame.TokenBatch.class).size() - 1);
+        sample(node, all(BatchFrame.TokenBatch.class).size() - 1);
     }
 
     private void submitForReceipt(int maxTokens) {
@@ -278,7 +283,7 @@ class EngineTest extends PlainSurroundings {
         sampleLast(1);
         feed(new EngineInput.Enough(1, 1));
         sampleLast(1);
-        assertEquals(2, all(Frame.TokenBatch.class).size());
+        assertEquals(2, all(BatchFrame.TokenBatch.class).size());
         assertEquals(1, all(EngineEffect.Check.class).size());
     }
 
@@ -307,7 +312,7 @@ class EngineTest extends PlainSurroundings {
             if (id == 12) {
                 feed(new EngineInput.Heard(
                         id(1),
-                        new Frame.ExpertReport(
+                        new ExpertFrame.ExpertReport(
                                 NUMBER, new Epoch(epochs), 0, ExpertCounts.NONE, List.of(), 0, List.of())));
             }
             submit(id, 1);

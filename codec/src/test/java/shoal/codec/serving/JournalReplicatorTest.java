@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.StopReason;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -16,7 +20,6 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Journal;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -34,8 +37,8 @@ final class JournalReplicatorTest {
                 journal, () -> now, told::add, (_, event) -> told.add(event), _ -> told.add("given up"));
     }
 
-    private static Frame.JournalBegun begun() {
-        return new Frame.JournalBegun("answer", "", "", List.of(1), 4, Sampling.GREEDY, List.of(), false, "NONE", "{}");
+    private static JournalFrame.JournalBegun begun() {
+        return new JournalFrame.JournalBegun("answer", "", "", List.of(1), 4, Sampling.GREEDY, List.of(), false, "NONE", "{}");
     }
 
     private static RequestState row(long id) {
@@ -100,7 +103,7 @@ final class JournalReplicatorTest {
     void aSlowStandbyHoldsUpAnEndForOneSecondAndAnotherAnswerNotAtAll() {
         JournalReplicator replicator = replicator();
         RequestState row = row(1);
-        var end = new RequestEvent.Finished(Frame.StopReason.EOS, row.through, Provenance.NONE, 0, null);
+        var end = new RequestEvent.Finished(StopReason.EOS, row.through, Provenance.NONE, 0, null);
         replicator.came(PlainSurroundings.id(0), 1);
         replicator.begin(row, begun());
         replicator.tell(row, end);

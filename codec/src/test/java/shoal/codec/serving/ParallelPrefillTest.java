@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,7 +22,6 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.pipeline.Way;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /** Node a answers with all 8 layers, and b has them too. A token takes 8 ms, and has 8 kB of KV cache. */
 class ParallelPrefillTest extends ScriptedNodes {
@@ -164,10 +165,10 @@ read 128-192""", workUntil("read 128"));
         underWay.clear();
         String reply = switch (kind) {
             case "unreachable" -> feed(new EngineInput.Unreachable(~NUMBER, sections(), "no"));
-            case "unsent" -> feed(new EngineInput.Unsent(~NUMBER, last(Frame.TokenBatch.class), "no"));
+            case "unsent" -> feed(new EngineInput.Unsent(~NUMBER, last(BatchFrame.TokenBatch.class), "no"));
             case "failed" ->
                 feed(new EngineInput.Heard(
-                        id(1), new Frame.StageFailed(~NUMBER, sections(), 1, List.of(), ErrorCode.INTERNAL, "no")));
+                        id(1), new BatchFrame.StageFailed(~NUMBER, sections(), 1, List.of(), ErrorCode.INTERNAL, "no")));
             case "copy" -> copied("no");
             case "gone" -> feed(new EngineInput.Went(id(1)));
             default -> feed(new EngineInput.Disconnected(id(1), "no"));

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.ByteBuffer;
@@ -34,7 +36,7 @@ class PendingKvRequestsTest {
                 .ask(
                         new NodeId(Hash256.sha256(new byte[] {(byte) node})),
                         "",
-                        new Frame.Prefix(ByteBuffer.allocate(60_000)),
+                        new KvCacheFrame.Prefix(ByteBuffer.allocate(60_000)),
                         _ -> {})
                 .within(Duration.ofSeconds(1), 60_000 * MILLI);
         return asked;

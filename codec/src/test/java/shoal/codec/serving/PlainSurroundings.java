@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.HashMap;
@@ -23,7 +27,6 @@ import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.Way;
 import shoal.codec.serving.world.SimSurroundings;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
 
@@ -84,10 +87,10 @@ public class PlainSurroundings extends SimSurroundings {
                         .toList());
     }
 
-    static List<Frame.SampledToken> tokensOf(BatchHead head, IntUnaryOperator token) {
+    static List<SessionToken> tokensOf(BatchHead head, IntUnaryOperator token) {
         return head.slices().stream()
                 .filter(Slice::sample)
-                .map(slice -> new Frame.SampledToken(
+                .map(slice -> new SessionToken(
                         slice.session(), slice.end(), token.applyAsInt(slice.end()), 0, List.of(), SamplingState.START))
                 .toList();
     }
@@ -96,7 +99,7 @@ public class PlainSurroundings extends SimSurroundings {
     public static EngineInput sampled(NodeId sender, BatchHead head, IntUnaryOperator token) {
         return new EngineInput.Heard(
                 sender,
-                new Frame.TokensSampled(
+                new BatchFrame.TokensSampled(
                         head.pipeline(),
                         head.epoch(),
                         head.number(),

@@ -1,5 +1,11 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -13,7 +19,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.base.PictureSpan;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 
@@ -95,16 +100,16 @@ class RequestLifeTest extends ScriptedNodes {
     void stagesHaveHalfAMinuteFromTheirLastWordToTakeTheirTasks() {
         move(0);
         after(20);
-        feed(new EngineInput.Heard(id(0), new Frame.Computing(NUMBER, epoch)));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(NUMBER, epoch)));
         after(20);
-        feed(new EngineInput.Heard(id(0), new Frame.Computing(NUMBER, Epoch.FIRST)));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(NUMBER, Epoch.FIRST)));
         assertEquals(10, secondsLeft());
         assertEquals("Trouble(epoch 1, a stage has not taken its task within 30 s)", after(10));
         move(0);
         assertEquals(
                 "Trouble(epoch 2, no)",
                 feed(new EngineInput.Heard(
-                        id(0), new Frame.StageFailed(NUMBER, epoch, 0, List.of(), ErrorCode.INTERNAL, "no"))));
+                        id(0), new BatchFrame.StageFailed(NUMBER, epoch, 0, List.of(), ErrorCode.INTERNAL, "no"))));
         outrankedBy = 3;
         assertEquals(
                 "Outranked(3); Trouble(epoch 3, another coordinator works for this model, under term 3)", place(0));
@@ -116,11 +121,11 @@ class RequestLifeTest extends ScriptedNodes {
         embed(1);
         after(50);
         double left = secondsLeft();
-        feed(new EngineInput.Heard(id(0), new Frame.Computing(NUMBER, epoch)));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(NUMBER, epoch)));
         assertEquals(left + 50, secondsLeft());
         submit(2, 3, 1);
         after(50);
-        feed(new EngineInput.Heard(id(0), new Frame.Computing(NUMBER, epoch)));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.Computing(NUMBER, epoch)));
         assertEquals(60, secondsLeft());
         feed(new EngineInput.Suspend("gone"));
         after(50);
@@ -136,12 +141,12 @@ class RequestLifeTest extends ScriptedNodes {
         assertEquals("1 Accepted", embed(1));
         assertEquals(
                 "1 Embedded",
-                feed(new EngineInput.Heard(id(1), new Frame.Embedded(NUMBER, epoch, 0, ByteBuffer.allocate(4)))));
+                feed(new EngineInput.Heard(id(1), new EmbeddingFrame.Embedded(NUMBER, epoch, 0, ByteBuffer.allocate(4)))));
         embed(2);
         assertEquals(
                 "2 Failed(CONTEXT, too long)",
                 feed(new EngineInput.Heard(
-                        id(0), new Frame.EmbedFailed(NUMBER, epoch, 1, ErrorCode.CONTEXT, "too long"))));
+                        id(0), new EmbeddingFrame.EmbedFailed(NUMBER, epoch, 1, ErrorCode.CONTEXT, "too long"))));
         for (int id = 3; id < 9; id++) {
             assertEquals(id + " Accepted", embed(id));
             feed(new EngineInput.Abort(id, ErrorCode.CANCELLED, "its client has gone"));
@@ -154,7 +159,7 @@ class RequestLifeTest extends ScriptedNodes {
         submit(1, 3, 1);
         assertEquals(
                 "release [1]; 1 Failed(INTERNAL, it threw)",
-                feed(new EngineInput.Unsent(NUMBER, last(Frame.TokenBatch.class), "it threw")));
+                feed(new EngineInput.Unsent(NUMBER, last(BatchFrame.TokenBatch.class), "it threw")));
     }
 
     @Test
@@ -183,7 +188,7 @@ class RequestLifeTest extends ScriptedNodes {
                 "the coordinator failed with IllegalStateException. Its log has the details. Ask again.",
                 last(RequestEvent.Failed.class).message());
         feed(new EngineInput.Unsent(
-                NUMBER, new Frame.PictureRows(NUMBER, epoch, 0, 0, 1, ByteBuffer.allocate(4)), "it threw"));
+                NUMBER, new EmbeddingFrame.PictureRows(NUMBER, epoch, 0, 0, 1, ByteBuffer.allocate(4)), "it threw"));
         assertEquals(1, engine.size());
     }
 
@@ -192,12 +197,12 @@ class RequestLifeTest extends ScriptedNodes {
         place(0);
         submit(1, 30, 1);
         assertEquals("", engine.prompts().getFirst().hindrance());
-        feed(new EngineInput.Heard(id(0), new Frame.StageFailed(NUMBER, epoch, 0, List.of(1L), ErrorCode.WAITING, "")));
+        feed(new EngineInput.Heard(id(0), new BatchFrame.StageFailed(NUMBER, epoch, 0, List.of(1L), ErrorCode.WAITING, "")));
         assertEquals(
                 "read 0-30",
                 feed(new EngineInput.Heard(
                         id(0),
-                        new Frame.ExpertReport(NUMBER, epoch, 0, ExpertCounts.NONE, List.of(1L), 0, List.of()))));
+                        new ExpertFrame.ExpertReport(NUMBER, epoch, 0, ExpertCounts.NONE, List.of(1L), 0, List.of()))));
         assertEquals(
                 "the disk, since not all experts fit in memory",
                 engine.prompts().getFirst().hindrance());

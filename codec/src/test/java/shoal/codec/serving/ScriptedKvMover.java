@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
@@ -14,11 +16,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.prefix.KvTransferPlanner;
-import shoal.codec.wire.Frame;
 
 /** Lets a test play all nodes of a transfer at once. Each wish of the engine is one question, which stands for that wish. */
 public final class ScriptedKvMover implements KvMover {
-    private static final Frame.Prefix ANY = new Frame.Prefix(ByteBuffer.allocate(1));
+    private static final KvCacheFrame.Prefix ANY = new KvCacheFrame.Prefix(ByteBuffer.allocate(1));
 
     private record Open(Restore wish, long untilNanos) {}
 

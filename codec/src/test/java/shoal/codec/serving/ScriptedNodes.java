@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -163,7 +165,7 @@ class ScriptedNodes extends PlainSurroundings {
         nowNanos += 1000L * Collections.max(micros);
         return feed(new EngineInput.Heard(
                 through.node(head.lastStage()),
-                new Frame.TokensSampled(
+                new BatchFrame.TokensSampled(
                         head.pipeline(), head.epoch(), head.number(), micros, tokensOf(head, _ -> nextToken))));
     }
 
@@ -194,14 +196,14 @@ class ScriptedNodes extends PlainSurroundings {
             case RequestEvent _ -> effect.getClass().getSimpleName();
             case EngineEffect.AskKv question -> take(meaning(question));
             case EngineEffect.Send send -> take(send.frame());
-            case Frame.TokenBatch batch -> {
+            case BatchFrame.TokenBatch batch -> {
                 underWay.add(batch.head());
                 yield batch.head().slices().stream()
                         .map(slice -> "read " + slice.firstPosition() + "-" + slice.end()
                                 + (slice.snapshots().isEmpty() ? "" : " " + slice.snapshots()))
                         .collect(Collectors.joining(" + "));
             }
-            case Frame.Release release -> "release " + release.sessions();
+            case BatchFrame.Release release -> "release " + release.sessions();
             case EngineEffect.Join wish -> {
                 pipelines.put(wish.engine(), wish.pipeline());
                 yield "join " + wish.pipeline();

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -36,9 +38,9 @@ class StageFrameRouterTest {
         route.send(open());
         route.send(tokens());
         route.send(tokens());
-        route.passed(new Frame.Barrier(7, Epoch.FIRST, 2, 5));
+        route.passed(new BatchFrame.Barrier(7, Epoch.FIRST, 2, 5));
         assertEquals(List.of("2 OPEN_SEQUENCE", "2 BARRIER"), sent);
-        route.passed(new Frame.Barrier(7, Epoch.FIRST, 2, 0));
+        route.passed(new BatchFrame.Barrier(7, Epoch.FIRST, 2, 0));
         route.send(tokens());
         assertEquals(Collections.nCopies(3, "0 TOKEN_BATCH"), sent.subList(2, sent.size()));
     }
@@ -71,11 +73,11 @@ class StageFrameRouterTest {
     }
 
     private static Frame open() {
-        return new Frame.OpenSequence(7, Epoch.FIRST, 0, 1, 1, SamplingState.START, Sampling.GREEDY);
+        return new BatchFrame.OpenSequence(7, Epoch.FIRST, 0, 1, 1, SamplingState.START, Sampling.GREEDY);
     }
 
     private static Frame tokens() {
-        return new Frame.TokenBatch(
+        return new BatchFrame.TokenBatch(
                 new BatchHead(7, Epoch.FIRST, 0, 0, 2, List.of(new Slice(1, 0, 1, true))), List.of(5));
     }
 

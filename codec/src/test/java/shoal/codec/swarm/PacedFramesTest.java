@@ -1,5 +1,9 @@
 package shoal.codec.swarm;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -38,7 +42,7 @@ class PacedFramesTest {
 
     private void carryOut(Effect effect) {
         switch (effect) {
-            case Effect.Send(Frame.CopySlice(ByteBuffer bytes)) -> {
+            case Effect.Send(KvCacheFrame.CopySlice(ByteBuffer bytes)) -> {
                 lineFreeNanos = Math.max(lineFreeNanos, world.nowNanos()) + (long) (bytes.remaining() / bytesPerNano);
                 longestQueueNanos = Math.max(longestQueueNanos, lineFreeNanos - world.nowNanos());
                 world.at(lineFreeNanos + roundTripNanos, () -> {
@@ -56,11 +60,11 @@ class PacedFramesTest {
         bytesPerNano = megabits * 1e6 / 8e9;
         roundTripNanos = roundTripMillis * MILLI;
         var page = new byte[PAGE_BYTES];
-        var release = new Frame.Release(5, 1, List.of(7L));
+        var release = new BatchFrame.Release(5, 1, List.of(7L));
         long tookNanos = 0;
         for (int number = 0; number < 6; number++) {
             new Random(number).nextBytes(page);
-            var pages = new Frame.KeyValues(
+            var pages = new KvCacheFrame.KeyValues(
                     5, Hash256.sha256(page), new LayerRange(0, 13), 7, 16 * number, 16, "o", ByteBuffer.wrap(page));
             long begun = world.nowNanos();
             hasArrived = false;

@@ -1,5 +1,7 @@
 package shoal.codec.wire;
 
+import java.util.stream.Stream;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -68,8 +70,8 @@ class FrameTest {
     /** One frame of every type. */
     static List<Frame> frames() {
         return List.of(
-                new Frame.Hello("shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH, Introduction.NONE),
-                new Frame.Welcome(
+                new ConnectionFrame.Hello("shoal 0.1.0", Role.NODE, "llama", CONTACT.endpoints(), HASH, Introduction.NONE),
+                new ConnectionFrame.Welcome(
                         "shoal 0.1.0",
                         Role.RENDEZVOUS,
                         "llama",
@@ -78,46 +80,46 @@ class FrameTest {
                         List.of(new Endpoint("127.0.0.1", 5701)),
                         HASH,
                         Introduction.NONE),
-                new Frame.Refused(ErrorCode.CLUSTER, "this rendezvous serves 'a', not 'b'"),
-                new Frame.Ping(),
-                new Frame.Pong(),
-                new Frame.FindNode(HASH),
-                new Frame.Nodes(List.of(CONTACT, CONTACT)),
-                new Frame.FindProviders(HASH),
-                new Frame.Providers(List.of(signed()), List.of(CONTACT)),
-                new Frame.AddProvider(signed()),
-                new Frame.ProviderAdded(true),
-                new Frame.ListFiles(),
-                new Frame.FileList(List.of(new Frame.FileEntry(HASH, Hash256.ZERO, "shard-0.gguf", 515_931_456))),
-                new Frame.RequestMetadata(HASH),
-                new Frame.Metadata(buffer(100), buffer(64)),
-                new Frame.Follow(HASH),
-                new Frame.Holding(HASH, buffer(9)),
-                new Frame.Have(HASH, 60_000, 3),
-                new Frame.RequestPiece(HASH, 123_456_789_012L, 4),
-                new Frame.PieceData(HASH, 8, buffer(16_384)),
-                new Frame.PieceRefused(HASH, 8, ErrorCode.BUSY),
-                new Frame.CancelRequest(HASH, 8, 4),
-                new Frame.Placed(HASH, 60_000, 3),
-                new Frame.Followers(HASH, List.of(CONTACT)),
-                new Frame.TokenBatch(HEAD, List.of(1, 31_999, 128_255, 7)),
-                new Frame.Activation(
+                new ConnectionFrame.Refused(ErrorCode.CLUSTER, "this rendezvous serves 'a', not 'b'"),
+                new DhtFrame.Ping(),
+                new DhtFrame.Pong(),
+                new DhtFrame.FindNode(HASH),
+                new DhtFrame.Nodes(List.of(CONTACT, CONTACT)),
+                new DhtFrame.FindProviders(HASH),
+                new DhtFrame.Providers(List.of(signed()), List.of(CONTACT)),
+                new DhtFrame.AddProvider(signed()),
+                new DhtFrame.ProviderAdded(true),
+                new PieceFrame.ListFiles(),
+                new PieceFrame.FileList(List.of(new FileEntry(HASH, Hash256.ZERO, "shard-0.gguf", 515_931_456))),
+                new PieceFrame.RequestMetadata(HASH),
+                new PieceFrame.Metadata(buffer(100), buffer(64)),
+                new PieceFrame.Follow(HASH),
+                new PieceFrame.Holding(HASH, buffer(9)),
+                new PieceFrame.Have(HASH, 60_000, 3),
+                new PieceFrame.RequestPiece(HASH, 123_456_789_012L, 4),
+                new PieceFrame.PieceData(HASH, 8, buffer(16_384)),
+                new PieceFrame.PieceRefused(HASH, 8, ErrorCode.BUSY),
+                new PieceFrame.CancelRequest(HASH, 8, 4),
+                new PieceFrame.Placed(HASH, 60_000, 3),
+                new PieceFrame.Followers(HASH, List.of(CONTACT)),
+                new BatchFrame.TokenBatch(HEAD, List.of(1, 31_999, 128_255, 7)),
+                new BatchFrame.Activation(
                         new BatchHead(Long.MIN_VALUE, new Epoch(1), -1, 2, 5, HEAD.slices()),
                         ActivationType.F16,
                         8,
                         List.of(0, 4095, 4096, 123_456_789),
                         buffer(64)),
-                new Frame.Activation(DRAFTED, ActivationType.F16, 8, List.of(), buffer(48)),
-                new Frame.Activation(HEAD.next(), ActivationType.Q8_0, 64, List.of(), buffer(4 * 68)),
-                new Frame.TokensSampled(-7, Epoch.FIRST, 78, List.of(521), List.of()),
-                new Frame.TokensSampled(
+                new BatchFrame.Activation(DRAFTED, ActivationType.F16, 8, List.of(), buffer(48)),
+                new BatchFrame.Activation(HEAD.next(), ActivationType.Q8_0, 64, List.of(), buffer(4 * 68)),
+                new BatchFrame.TokensSampled(-7, Epoch.FIRST, 78, List.of(521), List.of()),
+                new BatchFrame.TokensSampled(
                         5,
                         Epoch.FIRST,
                         78,
                         List.of(1000, Integer.MAX_VALUE),
                         Collections.nCopies(
-                                Frame.TokensSampled.MAX_TOKENS,
-                                new Frame.SampledToken(
+                                BatchFrame.TokensSampled.MAX_TOKENS,
+                                new SessionToken(
                                         5,
                                         78,
                                         521,
@@ -126,22 +128,22 @@ class FrameTest {
                                                 Sampling.MAX_LOGPROBS,
                                                 new TokenLogprob(Integer.MAX_VALUE, Float.NEGATIVE_INFINITY)),
                                         new SamplingState(9.5f)))),
-                new Frame.OpenSequence(5, Epoch.FIRST, 3, -5, 4096, SamplingState.START, FULL_SAMPLING),
-                new Frame.SequenceTokens(5, Epoch.FIRST, 3, -5, 4096, List.of(1, 70_000)),
-                new Frame.Replay(new BatchHead(5, Epoch.FIRST, 9, 1, 3, HEAD.slices())),
-                new Frame.Replay(new BatchHead(
+                new BatchFrame.OpenSequence(5, Epoch.FIRST, 3, -5, 4096, SamplingState.START, FULL_SAMPLING),
+                new BatchFrame.SequenceTokens(5, Epoch.FIRST, 3, -5, 4096, List.of(1, 70_000)),
+                new BatchFrame.Replay(new BatchHead(5, Epoch.FIRST, 9, 1, 3, HEAD.slices())),
+                new BatchFrame.Replay(new BatchHead(
                         5, Epoch.FIRST, 9, 1, 3, List.of(new Slice(5, 32, 1, false, List.of(), 0, true)))),
-                new Frame.KeyValues(5, HASH, new LayerRange(3, 7), -5, 32, 16, "lanes-16", buffer(1000)),
-                new Frame.CopyTo(5, new Epoch(3), 1, CONTACT),
-                new Frame.CopyTo(5, new Epoch(3), 1, null),
-                new Frame.Barrier(5, new Epoch(3), 2, -7),
-                new Frame.Computing(5, new Epoch(3)),
-                new Frame.CopySlice(buffer(1000)),
-                new Frame.SliceTaken(),
-                new Frame.ExportSpans(5, -9, new TraceContext(-1, 2, -3, true), true),
-                new Frame.DoorTrace(new TraceContext(0, 2, 3, false)),
-                new Frame.ExpertWish(5, new Epoch(3), 2, List.of(new ExpertId(3, 700)), -7),
-                new Frame.ExpertReport(
+                new KvCacheFrame.KeyValues(5, HASH, new LayerRange(3, 7), -5, 32, 16, "lanes-16", buffer(1000)),
+                new KvCacheFrame.CopyTo(5, new Epoch(3), 1, CONTACT),
+                new KvCacheFrame.CopyTo(5, new Epoch(3), 1, null),
+                new BatchFrame.Barrier(5, new Epoch(3), 2, -7),
+                new BatchFrame.Computing(5, new Epoch(3)),
+                new KvCacheFrame.CopySlice(buffer(1000)),
+                new KvCacheFrame.SliceTaken(),
+                new BatchFrame.ExportSpans(5, -9, new TraceContext(-1, 2, -3, true), true),
+                new ProxyFrame.DoorTrace(new TraceContext(0, 2, 3, false)),
+                new ExpertFrame.ExpertWish(5, new Epoch(3), 2, List.of(new ExpertId(3, 700)), -7),
+                new ExpertFrame.ExpertReport(
                         5,
                         new Epoch(3),
                         2,
@@ -149,7 +151,7 @@ class FrameTest {
                         List.of(-1L),
                         7,
                         List.of(new ExpertUse(new ExpertId(3, 700), 12))),
-                new Frame.TokenBatch(
+                new BatchFrame.TokenBatch(
                         new BatchHead(
                                 5,
                                 new Epoch(3),
@@ -158,9 +160,9 @@ class FrameTest {
                                 2,
                                 List.of(new Slice(8, 40, 2, true, List.of(Slice.HIDDEN), 0, false, List.of(), 0, 5))),
                         List.of(3, 4)),
-                new Frame.SnapshotPart(
+                new KvCacheFrame.SnapshotPart(
                         5, HASH, new LayerRange(3, 7), -5, 256, 3L << 30, 5L << 29, "lanes-16", buffer(1000)),
-                new Frame.TokenBatch(
+                new BatchFrame.TokenBatch(
                         new BatchHead(
                                 5,
                                 Epoch.FIRST,
@@ -171,91 +173,91 @@ class FrameTest {
                                         .withDraft(List.of(8), 2)
                                         .withSnapshots(List.of(16, 33)))),
                         List.of(7, 8)),
-                new Frame.TokensSampled(
-                        5, Epoch.FIRST, 9, List.of(), List.of(), List.of(new Frame.Guess(5, List.of(1, 2)))),
-                new Frame.Embed(new TextBatchHead(5, new Epoch(3), 9, 0, List.of(2, 70), 0, false), buffer(288)),
-                new Frame.Embed(new TextBatchHead(5, new Epoch(3), 9, 1, List.of(2), 512, true), buffer(256)),
-                new Frame.Embedded(5, new Epoch(3), 9, buffer(128)),
-                new Frame.EmbedFailed(5, new Epoch(3), 9, ErrorCode.CONTEXT, "too long"),
-                new Frame.Release(5, 9, List.of(1L, -1L)),
-                new Frame.StageFailed(
+                new BatchFrame.TokensSampled(
+                        5, Epoch.FIRST, 9, List.of(), List.of(), List.of(new DraftedTokens(5, List.of(1, 2)))),
+                new EmbeddingFrame.Embed(new TextBatchHead(5, new Epoch(3), 9, 0, List.of(2, 70), 0, false), buffer(288)),
+                new EmbeddingFrame.Embed(new TextBatchHead(5, new Epoch(3), 9, 1, List.of(2), 512, true), buffer(256)),
+                new EmbeddingFrame.Embedded(5, new Epoch(3), 9, buffer(128)),
+                new EmbeddingFrame.EmbedFailed(5, new Epoch(3), 9, ErrorCode.CONTEXT, "too long"),
+                new BatchFrame.Release(5, 9, List.of(1L, -1L)),
+                new BatchFrame.StageFailed(
                         5, Epoch.FIRST, 9, List.of(7L), ErrorCode.CONTEXT, "513 tokens, the context has 512"),
-                new Frame.Generate("Once upon a time 🐟", 48, new Sampling(0.8f, 40, 0.95f, 0.05f, -1)),
-                new Frame.Generate("Once", 48, FULL_SAMPLING, List.of("\n\n", "END")),
-                new Frame.GenerationStarted(
-                        List.of(1, 2, 3), List.of(new Frame.StageEntry(CONTACT.id(), new LayerRange(0, 7)))),
-                new Frame.GeneratedToken(
+                new GenerationFrame.Generate("Once upon a time 🐟", 48, new Sampling(0.8f, 40, 0.95f, 0.05f, -1)),
+                new GenerationFrame.Generate("Once", 48, FULL_SAMPLING, List.of("\n\n", "END")),
+                new GenerationFrame.GenerationStarted(
+                        List.of(1, 2, 3), List.of(new StageEntry(CONTACT.id(), new LayerRange(0, 7)))),
+                new GenerationFrame.GeneratedToken(
                         521, " You", -1.5f, List.of(new TokenLogprob(521, -0.5f)), List.of(buffer(4), buffer(0))),
-                new Frame.GeneratedToken(521, "", -1.5f, List.of(), List.of()),
-                new Frame.GenerationDone(Frame.StopReason.EOS, "", 12_345, 999_999, true),
-                new Frame.AskPlan(Frame.AskPlan.AS_CONFIGURED),
-                new Frame.AskPlan(Frame.AskPlan.MAX_SEQUENCES),
-                new Frame.Plan("{}"),
-                new Frame.AskSampling(),
-                new Frame.SamplingDefaults(new SamplingValues(
+                new GenerationFrame.GeneratedToken(521, "", -1.5f, List.of(), List.of()),
+                new GenerationFrame.GenerationDone(StopReason.EOS, "", 12_345, 999_999, true),
+                new GenerationFrame.AskPlan(GenerationFrame.AskPlan.AS_CONFIGURED),
+                new GenerationFrame.AskPlan(GenerationFrame.AskPlan.MAX_SEQUENCES),
+                new GenerationFrame.Plan("{}"),
+                new GenerationFrame.AskSampling(),
+                new GenerationFrame.SamplingDefaults(new SamplingValues(
                         Map.of(SamplingValues.Setting.TEMP, 0.5f, SamplingValues.Setting.TOP_K, 20f))),
-                new Frame.Beat(new Epoch(3), Integer.MAX_VALUE),
-                new Frame.BeatBack(7, new Epoch(3), Availability.LEAVING, 65_535),
-                new Frame.Relieved(new Epoch(4)),
-                new Frame.Rest(true),
-                new Frame.Rested(Availability.RESTING, false),
-                new Frame.AskWaiting(),
-                new Frame.Waiting("no node is left"),
-                new Frame.AskDuty(),
-                new Frame.OnDuty(Hash256.ZERO, Duty.RECOVERING, "a node is lost"),
-                new Frame.Resume(new Progress(
+                new LivenessFrame.Beat(new Epoch(3), Integer.MAX_VALUE),
+                new LivenessFrame.BeatBack(7, new Epoch(3), Availability.LEAVING, 65_535),
+                new LivenessFrame.Relieved(new Epoch(4)),
+                new LivenessFrame.Rest(true),
+                new LivenessFrame.Rested(Availability.RESTING, false),
+                new GenerationFrame.AskWaiting(),
+                new GenerationFrame.Waiting("no node is left"),
+                new GenerationFrame.AskDuty(),
+                new GenerationFrame.OnDuty(Hash256.ZERO, Duty.RECOVERING, "a node is lost"),
+                new GenerationFrame.Resume(new Progress(
                         List.of(new ChosenToken(5, -1, List.of(), new SamplingState(3))),
                         new Provenance("cpu", false),
                         2)),
-                new Frame.TokenContext(new Provenance("cpu", true), new SamplingState(3)),
-                new Frame.AskLease(Hash256.ZERO, new Frame.LeaseClaim(3, 2, true, CONTACT.id())),
-                new Frame.Lease(CONTACT.id(), 2, true, 40, 1),
-                new Frame.DoorMessage(buffer(20)),
-                new Frame.Envelope("{}"),
-                new Frame.Redeem(buffer(10), "attic", 1L << 40, false, CONTACT.endpoints()),
-                new Frame.Admitted(buffer(200), new Frame.RosterNews(buffer(300), 1_800_000_000)),
-                new Frame.RosterNews(buffer(300), 0),
-                new Frame.Models(Hash256.sha256(new byte[1]), buffer(9)),
-                new Frame.Order("{}"),
-                new Frame.Residency(buffer(9)),
-                new Frame.Audit(buffer(9)),
-                new Frame.WantReceipt(),
-                new Frame.Receipt("{}"),
-                new Frame.RelayRegister(HASH),
-                new Frame.RelayRegistered(-7, HASH),
-                new Frame.RelayCheck(9, true),
-                new Frame.RelayChecking(40_000),
-                new Frame.RelayChecked(new Endpoint("203.0.113.11", 7000)),
-                new Frame.PathOffer(HASH, Hash256.ZERO, List.of(new Endpoint("10.0.0.5", 7000)), List.of()),
-                new Frame.PunchAt(1_000_000_000),
-                new Frame.AskWakeOffer(),
-                new Frame.WakeOffer(0xfe0102030405L, 0xc0a80100, 24),
-                new Frame.WakeNeighbour(new Frame.WakeOffer(1, 0x0a000000, 8)),
-                new Frame.WakeDone(true),
-                new Frame.NeedNodes(),
-                new Frame.Prefix(buffer(9)),
-                new Frame.Prefill(buffer(9)),
-                new Frame.Group(buffer(9)),
-                new Frame.Delivery(buffer(9)),
-                new Frame.Records(buffer(9)),
-                new Frame.Work(Set.of(Urgency.NOW, Urgency.COPY)),
-                new Frame.WakingNodes("the swarm wakes"),
-                new Frame.DialBack(new Endpoint("10.0.0.5", 5801)),
-                new Frame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
-                new Frame.FollowExperts(HASH, 65_536),
-                new Frame.ExpertsHeld("sums", ByteBuffer.wrap(new byte[] {5}), ByteBuffer.wrap(new byte[] {15, 1})),
-                new Frame.RequestExpert(HASH, 3, 7),
-                new Frame.ExpertData(true, ByteBuffer.allocate(3)),
-                new Frame.RunExpert(9, 3, 7, ByteBuffer.allocate(8)),
-                new Frame.ExpertResult(9, ByteBuffer.allocate(8)),
-                new Frame.EncodePicture(
-                        new Frame.FileEntry(HASH, HASH, "mmproj.gguf", 9), 2, 1, ByteBuffer.allocate(6)),
-                new Frame.PictureVectors(ByteBuffer.allocate(8)),
-                new Frame.PictureRows(7, new Epoch(2), 3, 4, 5, ByteBuffer.allocate(40)),
-                new Frame.FollowJournal(HASH),
-                new Frame.JournalOpened(70_000),
-                new Frame.JournalPlaced("lanes-16", List.of(new Frame.StageEntry(CONTACT.id(), new LayerRange(0, 7)))),
-                new Frame.JournalBegun(
+                new GenerationFrame.TokenContext(new Provenance("cpu", true), new SamplingState(3)),
+                new LivenessFrame.AskLease(Hash256.ZERO, new LeaseClaim(3, 2, true, CONTACT.id())),
+                new LivenessFrame.Lease(CONTACT.id(), 2, true, 40, 1),
+                new ProxyFrame.DoorMessage(buffer(20)),
+                new MembershipFrame.Envelope("{}"),
+                new MembershipFrame.Redeem(buffer(10), "attic", 1L << 40, false, CONTACT.endpoints()),
+                new MembershipFrame.Admitted(buffer(200), new MembershipFrame.RosterNews(buffer(300), 1_800_000_000)),
+                new MembershipFrame.RosterNews(buffer(300), 0),
+                new MembershipFrame.Models(Hash256.sha256(new byte[1]), buffer(9)),
+                new MembershipFrame.Order("{}"),
+                new MembershipFrame.Residency(buffer(9)),
+                new BatchFrame.Audit(buffer(9)),
+                new GenerationFrame.WantReceipt(),
+                new GenerationFrame.Receipt("{}"),
+                new ConnectionFrame.RelayRegister(HASH),
+                new ConnectionFrame.RelayRegistered(-7, HASH),
+                new ConnectionFrame.RelayCheck(9, true),
+                new ConnectionFrame.RelayChecking(40_000),
+                new ConnectionFrame.RelayChecked(new Endpoint("203.0.113.11", 7000)),
+                new ConnectionFrame.PathOffer(HASH, Hash256.ZERO, List.of(new Endpoint("10.0.0.5", 7000)), List.of()),
+                new ConnectionFrame.PunchAt(1_000_000_000),
+                new LivenessFrame.AskWakeOffer(),
+                new LivenessFrame.WakeOffer(0xfe0102030405L, 0xc0a80100, 24),
+                new LivenessFrame.WakeNeighbour(new LivenessFrame.WakeOffer(1, 0x0a000000, 8)),
+                new LivenessFrame.WakeDone(true),
+                new LivenessFrame.NeedNodes(),
+                new KvCacheFrame.Prefix(buffer(9)),
+                new KvCacheFrame.Prefill(buffer(9)),
+                new BatchFrame.Group(buffer(9)),
+                new MembershipFrame.Delivery(buffer(9)),
+                new MembershipFrame.Records(buffer(9)),
+                new PieceFrame.Work(Set.of(Urgency.NOW, Urgency.COPY)),
+                new LivenessFrame.WakingNodes("the swarm wakes"),
+                new ConnectionFrame.DialBack(new Endpoint("10.0.0.5", 5801)),
+                new ConnectionFrame.DialedBack("refused", new Endpoint("10.0.0.1", 5801)),
+                new ExpertFrame.FollowExperts(HASH, 65_536),
+                new ExpertFrame.ExpertsHeld("sums", ByteBuffer.wrap(new byte[] {5}), ByteBuffer.wrap(new byte[] {15, 1})),
+                new ExpertFrame.RequestExpert(HASH, 3, 7),
+                new ExpertFrame.ExpertData(true, ByteBuffer.allocate(3)),
+                new ExpertFrame.RunExpert(9, 3, 7, ByteBuffer.allocate(8)),
+                new ExpertFrame.ExpertResult(9, ByteBuffer.allocate(8)),
+                new EmbeddingFrame.EncodePicture(
+                        new FileEntry(HASH, HASH, "mmproj.gguf", 9), 2, 1, ByteBuffer.allocate(6)),
+                new EmbeddingFrame.PictureVectors(ByteBuffer.allocate(8)),
+                new EmbeddingFrame.PictureRows(7, new Epoch(2), 3, 4, 5, ByteBuffer.allocate(40)),
+                new JournalFrame.FollowJournal(HASH),
+                new JournalFrame.JournalOpened(70_000),
+                new JournalFrame.JournalPlaced("lanes-16", List.of(new StageEntry(CONTACT.id(), new LayerRange(0, 7)))),
+                new JournalFrame.JournalBegun(
                         "cmpl-1",
                         "{}",
                         "127.0.0.1",
@@ -266,13 +268,13 @@ class FrameTest {
                         true,
                         "NONE",
                         "{}"),
-                new Frame.JournalToken(
+                new JournalFrame.JournalToken(
                         "cmpl-1", 521, -1.5f, List.of(new TokenLogprob(521, -0.5f)), new SamplingState(9)),
-                new Frame.JournalEnded("cmpl-1", true, Frame.StopReason.STOP),
-                new Frame.JournalHeard(1 << 30),
-                new Frame.DoorAsk("POST", "/v1/completions", "7", "192.168.1.9", buffer(100)),
-                new Frame.DoorHead(200, "text/event-stream"),
-                new Frame.DoorBytes(buffer(1000)));
+                new JournalFrame.JournalEnded("cmpl-1", true, StopReason.STOP),
+                new JournalFrame.JournalHeard(1 << 30),
+                new ProxyFrame.DoorAsk("POST", "/v1/completions", "7", "192.168.1.9", buffer(100)),
+                new ProxyFrame.DoorHead(200, "text/event-stream"),
+                new ProxyFrame.DoorBytes(buffer(1000)));
     }
 
     @Test
@@ -280,7 +282,8 @@ class FrameTest {
         var seen = EnumSet.noneOf(FrameType.class);
         frames().forEach(frame -> seen.add(frame.type()));
         assertEquals(EnumSet.allOf(FrameType.class), seen);
-        assertEquals(Frame.class.getPermittedSubclasses().length, seen.size(), "a record has no row in FrameType");
+        int records = Stream.of(Frame.class.getPermittedSubclasses()).mapToInt(family -> family.getPermittedSubclasses().length).sum();
+assertEquals(records, seen.size(), "a record has no row in FrameType");
     }
 
     @ParameterizedTest
@@ -333,7 +336,7 @@ class FrameTest {
     @ParameterizedTest
     @ValueSource(floats = {Float.NaN, -1, 101, Float.POSITIVE_INFINITY})
     void samplingOutOfBoundsIsMalformed(float temperature) {
-        byte[] bytes = FrameEncoder.toBytes(new Frame.Generate("", 1, Sampling.GREEDY));
+        byte[] bytes = FrameEncoder.toBytes(new GenerationFrame.Generate("", 1, Sampling.GREEDY));
         int at = 2 + Varint.sizeFromFirstByte(bytes[2]) + 1 + 1; // behind type, size, prompt, max tokens
         ByteBuffer.wrap(bytes).putFloat(at, temperature);
         var refused = assertThrows(MalformedException.class, () -> decode(StreamKind.GENERATE, bytes, bytes.length));
@@ -352,11 +355,11 @@ class FrameTest {
     @ValueSource(ints = {1, 2, 7})
     void aTokensActivationsHaveAtMost64BytesBeside(int stages) {
         var head = new BatchHead(1, Epoch.FIRST, 0, stages - 1, 7, List.of(new Slice(1, 70_000, 1, true)));
-        var frame = new Frame.Activation(
+        var frame = new BatchFrame.Activation(
                 head, ActivationType.F16, 16_384, Collections.nCopies(stages - 1, 1_000_000), buffer(32_768));
         byte[] bytes = FrameEncoder.toBytes(frame);
         assertEquals(
-                1 + 4 + Frame.Activation.HEADER_BYTES + 15 + 2 * (stages - 1) + 2 * 16_384,
+                1 + 4 + BatchFrame.Activation.HEADER_BYTES + 15 + 2 * (stages - 1) + 2 * 16_384,
                 bytes.length,
                 "type and size, header, one slice, busy times, values");
         assertTrue(bytes.length <= 16_384 * 2 + 64, "the bound per token and hop");
@@ -365,14 +368,14 @@ class FrameTest {
     @Test
     void busyTimesAreExactToOneIn2048() {
         for (int micros : new int[] {0, 1, 4095, 4096, 8191, 1_000_000, 134_184_960}) {
-            var frame = new Frame.TokensSampled(1, Epoch.FIRST, 0, List.of(micros), List.of());
+            var frame = new BatchFrame.TokensSampled(1, Epoch.FIRST, 0, List.of(micros), List.of());
             assertEquals(micros, frame.busyMicros().getFirst(), micros / 2048.0 + 0.5);
         }
     }
 
     @Test
     void slicesAndTokensMustFit() {
-        byte[] good = FrameEncoder.toBytes(new Frame.Activation(
+        byte[] good = FrameEncoder.toBytes(new BatchFrame.Activation(
                 new BatchHead(1, Epoch.FIRST, 0, 1, 1, List.of(new Slice(1, 0, 2, true))),
                 ActivationType.F16,
                 8,
@@ -462,9 +465,9 @@ class FrameTest {
     void tellsOfPiecesInRuns() {
         BitSet pieces = BitSet.valueOf(new long[] {0b1011_0000_0001L});
         assertEquals(
-                List.of(new Frame.Have(HASH, 0, 1), new Frame.Have(HASH, 8, 2), new Frame.Have(HASH, 11, 1)),
-                Frame.Have.ofAll(HASH, pieces));
-        assertEquals(List.of(), Frame.Have.ofAll(HASH, new BitSet()));
+                List.of(new PieceFrame.Have(HASH, 0, 1), new PieceFrame.Have(HASH, 8, 2), new PieceFrame.Have(HASH, 11, 1)),
+                PieceFrame.Have.ofAll(HASH, pieces));
+        assertEquals(List.of(), PieceFrame.Have.ofAll(HASH, new BitSet()));
     }
 
     private static List<Frame> decode(StreamKind kind, byte[] bytes, int step) {

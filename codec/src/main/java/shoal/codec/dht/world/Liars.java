@@ -1,5 +1,7 @@
 package shoal.codec.dht.world;
 
+import shoal.codec.wire.DhtFrame;
+
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -49,9 +51,9 @@ public final class Liars {
 
     Frame answer(NodeId liar, Frame question, Frame truth) {
         return switch (question) {
-            case Frame.FindNode(Hash256 target) -> new Frame.Nodes(named(liar, target));
-            case Frame.FindProviders(Hash256 key) -> new Frame.Providers(List.of(), named(liar, key));
-            case Frame.AddProvider _ -> new Frame.ProviderAdded(true);
+            case DhtFrame.FindNode(Hash256 target) -> new DhtFrame.Nodes(named(liar, target));
+            case DhtFrame.FindProviders(Hash256 key) -> new DhtFrame.Providers(List.of(), named(liar, key));
+            case DhtFrame.AddProvider _ -> new DhtFrame.ProviderAdded(true);
             case Frame _ -> truth;
         };
     }

@@ -1,5 +1,7 @@
 package shoal.codec.dht.world;
 
+import shoal.codec.wire.DhtFrame;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -257,7 +259,7 @@ public final class Population {
                     feed(new Dht.Received(from, question.from().endpoints(), question.requestId(), question.frame()));
                 }
                 case Answer(long requestId, Frame frame) -> {
-                    if (frame instanceof Frame.Providers(var _, List<Contact> named)) {
+                    if (frame instanceof DhtFrame.Providers(var _, List<Contact> named)) {
                         Search search = searchByRequest.remove(requestId);
                         if (search != null) {
                             search.answered(from, named);
@@ -271,7 +273,7 @@ public final class Population {
         private void carryOut(Dht.Effect effect) {
             switch (effect) {
                 case Dht.Ask(long requestId, Contact to, Frame request) -> {
-                    if (request instanceof Frame.FindProviders(Hash256 key)
+                    if (request instanceof DhtFrame.FindProviders(Hash256 key)
                             && searches.get(key) instanceof Search search) {
                         search.asks(to.id());
                         searchByRequest.put(requestId, search);

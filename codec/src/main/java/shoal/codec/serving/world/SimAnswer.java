@@ -1,5 +1,9 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.StopReason;
+
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -25,7 +29,6 @@ import shoal.codec.serving.ResumePoints;
 import shoal.codec.serving.world.SimStreams.End;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
@@ -289,7 +292,7 @@ final class SimAnswer {
                 cluster.reach(Scenario.Trait.IMAGES);
             }
             // An answer ends where it has filled the context that the remaining machines hold.
-            boolean isFull = whole.reason() == Frame.StopReason.LENGTH && cluster.sizes.isReal() && isTooLong();
+            boolean isFull = whole.reason() == StopReason.LENGTH && cluster.sizes.isReal() && isTooLong();
             Violation.unless(
                     !claimsTheUsualBits(whole.provenance()) || received.equals(expected) || isFull,
                     name + " ends too early");
@@ -332,8 +335,8 @@ final class SimAnswer {
 
         void begin() {
             SimCoordinator coordinator = at.coordinator();
-            Frame.JournalBegun begun = resumable
-                    ? new Frame.JournalBegun(
+            JournalFrame.JournalBegun begun = resumable
+                    ? new JournalFrame.JournalBegun(
                             name, "{}", "", prompt, maxTokens, sampling, List.of(), false, "NONE", "{}")
                     : null;
             stream.onClose(

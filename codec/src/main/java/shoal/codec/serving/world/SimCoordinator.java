@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.JournalFrame;
+
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -134,7 +136,7 @@ final class SimCoordinator extends SimSurroundings {
 
     void submit(Request request, Consumer<RequestEvent> listener) {
         listeners.put(request.id(), listener);
-        if (request.resumable() instanceof Frame.JournalBegun begun) {
+        if (request.resumable() instanceof JournalFrame.JournalBegun begun) {
             journalled.put(begun.id(), request.id());
         }
         feed(new EngineInput.Submit(request));

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.FileEntry;
+
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.HashMap;
@@ -22,7 +24,6 @@ import shoal.codec.models.ModelList;
 import shoal.codec.models.Pulls;
 import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 
 /** One machine's real {@link Pulls} and {@link DiskKeeper}. Its list and its disk's report travel with each exchange of reports. */
@@ -179,7 +180,7 @@ final class SimDisk {
             Hash256 root = Hash256.sha256((run.name() + run.stamp()).getBytes(StandardCharsets.UTF_8));
             stored.files.put(root, new File(root, run.name(), List.of(run.name())));
             var files = new ModelFiles(
-                    new Frame.FileEntry(root, root, "weights.gguf", 1),
+                    new FileEntry(root, root, "weights.gguf", 1),
                     null,
                     new ModelFiles.Facts("hash", "", 1, 1, 1, "", List.of()),
                     List.of(),

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.FileEntry;
+
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
@@ -9,12 +11,11 @@ import shoal.codec.models.ModelList;
 import shoal.codec.models.Supply;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 
 /** A fault of the small model's file. Its loads then look for a source without an end, as real ones do, and only the disks' reports tell why. */
 final class SimFiles {
     private static final ModelFiles FILES = new ModelFiles(
-            new Frame.FileEntry(Hash256.ZERO, Hash256.ZERO, "small.gguf", 2),
+            new FileEntry(Hash256.ZERO, Hash256.ZERO, "small.gguf", 2),
             null,
             new ModelFiles.Facts("hash", "", 2, 1, 1, "", List.of()),
             List.of(),

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.JournalFrame;
+
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -102,7 +104,7 @@ final class SimJournals implements SimHeartbeat.Listener {
     }
 
     private void heard(SimHost leader, Frame frame) {
-        if (frame instanceof Frame.JournalOpened) {
+        if (frame instanceof JournalFrame.JournalOpened) {
             if (watched.get(leader) instanceof SimHeartbeat watch && watch.isLost()) {
                 watch.stop();
                 watched.remove(leader);

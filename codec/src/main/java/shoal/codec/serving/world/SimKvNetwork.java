@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import java.util.HashMap;
 import java.util.Map;
 import shoal.codec.prefix.KvMessage;
@@ -28,7 +30,7 @@ final class SimKvNetwork {
         End stream = coordinator
                 .model
                 .open(host, node)
-                .onClose(() -> hear(number, new Frame.Refused(ErrorCode.LOST, node + " is gone")));
+                .onClose(() -> hear(number, new ConnectionFrame.Refused(ErrorCode.LOST, node + " is gone")));
         streams.put(number, stream);
         stream.send(far -> coordinator
                 .model

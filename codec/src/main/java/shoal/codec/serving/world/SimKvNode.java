@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -41,7 +43,7 @@ final class SimKvNode {
             tell.accept(
                     isDone
                             ? new PrefixMessage.Done().toFrame()
-                            : new Frame.Refused(ErrorCode.NOT_FOUND, "a node has refused"));
+                            : new ConnectionFrame.Refused(ErrorCode.NOT_FOUND, "a node has refused"));
         }
     }
 
@@ -333,7 +335,7 @@ final class SimKvNode {
         host.process().after((long) (1000 * step), () -> {
             cluster.worked();
             if (!flows.test(step)) {
-                asker.tell.accept(new Frame.Refused(ErrorCode.LOST, "a loan has ended"));
+                asker.tell.accept(new ConnectionFrame.Refused(ErrorCode.LOST, "a loan has ended"));
             } else if (seconds > step) {
                 asker.tell.accept(new KvMessage.Working((int) (seconds - step)).toFrame());
                 work(seconds - step, asker, flows, then);

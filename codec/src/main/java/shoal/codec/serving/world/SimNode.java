@@ -1,5 +1,13 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -294,7 +302,7 @@ final class SimNode {
     private void lost(Running stage, String why) {
         tell(
                 stage,
-                new Frame.StageFailed(stage.task.pipeline(), stage.task.epoch(), 0, List.of(), ErrorCode.LOST, why));
+                new BatchFrame.StageFailed(stage.task.pipeline(), stage.task.epoch(), 0, List.of(), ErrorCode.LOST, why));
     }
 
     private void tell(Running stage, Frame frame) {
@@ -304,22 +312,22 @@ final class SimNode {
 
     void take(Frame frame) {
         switch (frame) {
-            case Frame.TokenBatch batch -> compute(batch.head(), secret(frame));
-            case Frame.Activation rows -> compute(rows.head(), frame);
-            case Frame.Replay(BatchHead head) -> compute(head, frame);
-            case Frame.OpenSequence open -> compute(open.pipeline(), open.epoch(), open.stage(), 0, secret(frame));
-            case Frame.SequenceTokens told -> compute(told.pipeline(), told.epoch(), told.stage(), 0, secret(frame));
-            case Frame.PictureRows rows -> compute(rows.pipeline(), rows.epoch(), 0, 0, secret(frame));
-            case Frame.Release release ->
+            case BatchFrame.TokenBatch batch -> compute(batch.head(), secret(frame));
+            case BatchFrame.Activation rows -> compute(rows.head(), frame);
+            case BatchFrame.Replay(BatchHead head) -> compute(head, frame);
+            case BatchFrame.OpenSequence open -> compute(open.pipeline(), open.epoch(), open.stage(), 0, secret(frame));
+            case BatchFrame.SequenceTokens told -> compute(told.pipeline(), told.epoch(), told.stage(), 0, secret(frame));
+            case EmbeddingFrame.PictureRows rows -> compute(rows.pipeline(), rows.epoch(), 0, 0, secret(frame));
+            case BatchFrame.Release release ->
                 List.copyOf(stages.values()).stream()
                         .filter(stage -> stage.task.pipeline() == release.pipeline())
                         .forEach(stage -> inTurn(0, () -> {
                             stage.model.take(release, 0, _ -> {}, _ -> {});
                             backups.released(stage.model, release.sessions());
                         }));
-            case Frame.Barrier barrier ->
+            case BatchFrame.Barrier barrier ->
                 with(barrier.pipeline(), barrier.epoch(), barrier.stage(), stage -> tell(stage, barrier));
-            case Frame.CopyTo wish ->
+            case KvCacheFrame.CopyTo wish ->
                 with(
                         wish.pipeline(),
                         wish.epoch(),
@@ -370,7 +378,7 @@ final class SimNode {
                     cluster.reach(Scenario.Trait.EXPERTS);
                     tell(
                             stage,
-                            new Frame.ExpertReport(pipeline, of, number, ExpertCounts.NONE, List.of(), 0, List.of()));
+                            new ExpertFrame.ExpertReport(pipeline, of, number, ExpertCounts.NONE, List.of(), 0, List.of()));
                 }
             });
         });
@@ -386,7 +394,7 @@ final class SimNode {
             stage.reports = false;
             if (stage.unfinished > 0) {
                 cluster.worked();
-                tell(stage, new Frame.Computing(stage.task.pipeline(), stage.task.epoch()));
+                tell(stage, new BatchFrame.Computing(stage.task.pipeline(), stage.task.epoch()));
                 reportWork(stage);
             }
         });
@@ -406,7 +414,7 @@ final class SimNode {
             next.send(_ -> model.node(to).take(frame));
             return;
         }
-        int tokens = frame instanceof Frame.Activation rows ? rows.head().tokenCount() : 0;
+        int tokens = frame instanceof BatchFrame.Activation rows ? rows.head().tokenCount() : 0;
         stage.sendsUntilNanos = Math.max(stage.sendsUntilNanos, host.process().nowNanos())
                 + cluster.transfers.rowsNanos(host, to, tokens);
         stage.unsent.add(frame);

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.LivenessFrame;
+
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -27,7 +29,6 @@ import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.serving.CoordinatorInput;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 
 /** A simulated coordinator's dealings with nodes: it finds and watches them, and carries out plans and loads. */
 final class SimPlacement implements SimHeartbeat.Listener {
@@ -176,13 +177,13 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     @Override
     public Supplier<Runnable> question(SimHost node, boolean answers) {
-        Frame.AskLease ask = coordinator.state.askLease(answers, host.process().nowNanos());
+        LivenessFrame.AskLease ask = coordinator.state.askLease(answers, host.process().nowNanos());
         Epoch own = coordinator.state.reconciler().epoch();
         return () -> {
             SimNode asked = model.node(node);
             asked.epoch = own.compareTo(asked.epoch) > 0 ? own : asked.epoch;
             Epoch newest = asked.epoch;
-            Frame.Lease lease = asked.leases.answer(host.id, ask, node.process().nowNanos());
+            LivenessFrame.Lease lease = asked.leases.answer(host.id, ask, node.process().nowNanos());
             return () -> {
                 if (!leavesAlone(node) && !isLost(node)) {
                     coordinator.feed(new CoordinatorInput.Election(new Succession.Input.Reported(node.id, lease)));

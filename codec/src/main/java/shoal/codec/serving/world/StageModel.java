@@ -1,5 +1,11 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
@@ -76,7 +82,7 @@ public final class StageModel {
     private final StageLedger ledger = new StageLedger();
     private final ReplayLog log;
     private final Map<Long, List<Long>> inputs = new HashMap<>();
-    private final Map<Long, Frame.OpenSequence> opened = new HashMap<>();
+    private final Map<Long, BatchFrame.OpenSequence> opened = new HashMap<>();
     private final Map<Long, List<Integer>> histories = new HashMap<>();
 
     /** The values of images that the next micro-batch takes, by their rows. */
@@ -138,7 +144,7 @@ public final class StageModel {
     /** Takes a frame; what is to be sent goes to the next stage or to the coordinator. */
     public void take(Frame frame, int micros, Consumer<Frame> toNext, Consumer<Frame> toCoordinator) {
         switch (frame) {
-            case Frame.TokenBatch(BatchHead head, List<Integer> tokens) -> {
+            case BatchFrame.TokenBatch(BatchHead head, List<Integer> tokens) -> {
                 if (ledger.take(head)) {
                     work(
                             head,
@@ -152,7 +158,7 @@ public final class StageModel {
                             toCoordinator);
                 }
             }
-            case Frame.Activation activation -> {
+            case BatchFrame.Activation activation -> {
                 if (ledger.take(activation.head())) {
                     var rows = new ArrayList<Long>();
                     ByteBuffer values = activation.values().duplicate();
@@ -162,7 +168,7 @@ public final class StageModel {
                     work(activation.head(), rows, activation.busyMicros(), micros, toNext, toCoordinator);
                 }
             }
-            case Frame.OpenSequence open -> {
+            case BatchFrame.OpenSequence open -> {
                 if (!ledger.isOf(open.epoch())) {
                     return;
                 }
@@ -173,7 +179,7 @@ public final class StageModel {
                     toNext.accept(open.next());
                 }
             }
-            case Frame.SequenceTokens tokens -> {
+            case BatchFrame.SequenceTokens tokens -> {
                 if (!ledger.isOf(tokens.epoch())) {
                     return;
                 }
@@ -187,7 +193,7 @@ public final class StageModel {
                     toNext.accept(tokens.next());
                 }
             }
-            case Frame.PictureRows rows -> {
+            case EmbeddingFrame.PictureRows rows -> {
                 if (rows.microBatch() != imagesOf) {
                     images.clear();
                     imagesOf = rows.microBatch();
@@ -198,12 +204,12 @@ public final class StageModel {
                     images.put(rows.firstRow() + row, (int) values.get(row));
                 }
             }
-            case Frame.Replay(BatchHead head) -> {
+            case BatchFrame.Replay(BatchHead head) -> {
                 if (ledger.take(head)) {
                     replay(head, toNext, toCoordinator);
                 }
             }
-            case Frame.Release release ->
+            case BatchFrame.Release release ->
                 ledger.release(release).forEach(session -> {
                     inputs.remove(session);
                     finals.remove(session);
@@ -227,14 +233,14 @@ public final class StageModel {
             }
         }
         if (gone.isEmpty()) {
-            toNext.accept(new Frame.Activation(head.next(), ActivationType.F32, HIDDEN, List.of(), rows.flip()));
+            toNext.accept(new BatchFrame.Activation(head.next(), ActivationType.F32, HIDDEN, List.of(), rows.flip()));
         } else {
             toCoordinator.accept(failed(head, gone, "evicted"));
         }
     }
 
     private Frame failed(BatchHead head, List<Long> sessions, String why) {
-        return new Frame.StageFailed(
+        return new BatchFrame.StageFailed(
                 head.pipeline(),
                 head.epoch(),
                 head.number(),
@@ -290,7 +296,7 @@ public final class StageModel {
         var times = new ArrayList<>(before);
         times.add(micros);
         if (head.stage() < head.lastStage()) {
-            toNext.accept(new Frame.Activation(head.next(), ActivationType.F32, HIDDEN, times, out.flip()));
+            toNext.accept(new BatchFrame.Activation(head.next(), ActivationType.F32, HIDDEN, times, out.flip()));
         } else {
             finish(head, out, times, toCoordinator);
         }
@@ -360,7 +366,7 @@ public final class StageModel {
     }
 
     private void finish(BatchHead head, ByteBuffer out, List<Integer> times, Consumer<Frame> toCoordinator) {
-        var tokens = new ArrayList<Frame.SampledToken>();
+        var tokens = new ArrayList<SessionToken>();
         var unknown = new ArrayList<Long>();
         int end = 0;
         for (Slice slice : head.slices()) {
@@ -369,7 +375,7 @@ public final class StageModel {
                 continue;
             }
             int known = slice.end() - slice.drafted().size();
-            Frame.OpenSequence how = opened.get(slice.session());
+            BatchFrame.OpenSequence how = opened.get(slice.session());
             List<Integer> history = histories.get(slice.session());
             boolean looksBack = how != null && how.sampling().needsHistory();
             if (how == null || history == null || looksBack && history.size() < known) {
@@ -384,7 +390,7 @@ public final class StageModel {
                 for (int position = slice.firstPosition() + 1; position <= slice.end(); position++) {
                     long logits = out.getLong((end - slice.end() + position - 1) * ROW_BYTES);
                     int token = history.get(position);
-                    tokens.add(new Frame.SampledToken(
+                    tokens.add(new SessionToken(
                             slice.session(),
                             position,
                             token,
@@ -405,7 +411,7 @@ public final class StageModel {
                     token = HashModel.token(logits, how.sampling(), List.of());
                 }
                 tokens.add(
-                        new Frame.SampledToken(slice.session(), known + i, token, 0, List.of(), SamplingState.START));
+                        new SessionToken(slice.session(), known + i, token, 0, List.of(), SamplingState.START));
                 if (!slice.goesOnAfter(i, token)) {
                     break;
                 }
@@ -413,7 +419,7 @@ public final class StageModel {
         }
         toCoordinator.accept(
                 unknown.isEmpty()
-                        ? new Frame.TokensSampled(head.pipeline(), head.epoch(), head.number(), times, tokens)
+                        ? new BatchFrame.TokensSampled(head.pipeline(), head.epoch(), head.number(), times, tokens)
                         : failed(head, unknown, "how to sample is not known"));
     }
 }

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.wire.JournalFrame;
+
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -14,15 +16,15 @@ final class StandbyCopy {
     private boolean hasCaughtUp;
 
     void sent(Frame frame) {
-        if (!(frame instanceof Frame.JournalOpened)) {
+        if (!(frame instanceof JournalFrame.JournalOpened)) {
             unacknowledged.add(frame);
         }
     }
 
     void acknowledged() {
         switch (unacknowledged.remove()) {
-            case Frame.JournalBegun begun -> answers.put(begun.id(), new ArrayList<>());
-            case Frame.JournalToken token -> {
+            case JournalFrame.JournalBegun begun -> answers.put(begun.id(), new ArrayList<>());
+            case JournalFrame.JournalToken token -> {
                 if (answers.get(token.id()) instanceof List<Integer> tokens) {
                     tokens.add(token.token());
                 }

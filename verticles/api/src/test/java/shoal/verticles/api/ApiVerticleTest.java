@@ -1,5 +1,7 @@
 package shoal.verticles.api;
 
+import shoal.codec.wire.StopReason;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -39,7 +41,6 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.serving.ResumePoints;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
@@ -313,7 +314,7 @@ final class ApiVerticleTest {
     @Test
     void aSilentWholeAnswerIsPaddedAndStaysJson() throws Exception {
         var ended = new JobMessage.GenerationEvent.Ended(
-                List.of(new ReplyEvent.Text("late")), Frame.StopReason.EOS, null, 1, 0, 0, 0, List.of(), 0, true, null);
+                List.of(new ReplyEvent.Text("late")), StopReason.EOS, null, 1, 0, 0, 0, List.of(), 0, true, null);
         assertEquals(
                 "late",
                 JsonMapper.shared()

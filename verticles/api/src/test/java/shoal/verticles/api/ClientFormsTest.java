@@ -1,5 +1,7 @@
 package shoal.verticles.api;
 
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -19,7 +21,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.bridge.model.text.reply.Continuation;
 import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.bridge.model.text.reply.ToolChoice;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
@@ -60,7 +61,7 @@ final class ClientFormsTest {
                 List.of(",'options':{'num_predict':-1}", ",'options':{'num_predict':-2}", ",'max_tokens':-1", "")) {
             var start = (JobMessage.StartGeneration)
                     ask("/api/chat", ASKED, lifted).asked().getFirst();
-            assertEquals(lifted.isEmpty() ? 0 : Frame.Generate.MAX_TOKENS, start.maxTokens(), lifted);
+            assertEquals(lifted.isEmpty() ? 0 : GenerationFrame.Generate.MAX_TOKENS, start.maxTokens(), lifted);
         }
     }
 

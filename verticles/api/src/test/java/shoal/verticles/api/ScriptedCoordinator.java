@@ -1,5 +1,7 @@
 package shoal.verticles.api;
 
+import shoal.codec.wire.StopReason;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -24,7 +26,6 @@ import shoal.bridge.model.text.reply.ReplyEvent;
 import shoal.codec.base.Endpoint;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Role;
@@ -193,7 +194,7 @@ final class ScriptedCoordinator implements AutoCloseable {
         bus.tell(
                 BusAddresses.generation(start.id()),
                 new JobMessage.GenerationEvent.Ended(
-                        List.of(), Frame.StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
+                        List.of(), StopReason.EOS, null, reply.size(), 0, 0, 0, List.of(), 0, true, null));
     }
 
     /** So many requests wait for their turn. */

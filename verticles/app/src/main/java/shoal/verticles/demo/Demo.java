@@ -1,5 +1,7 @@
 package shoal.verticles.demo;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,7 +17,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
@@ -164,7 +165,7 @@ public final class Demo {
             screen.text(options.prompt().shown());
             answer = client.generate(
                     List.of(DemoSwarm.endpoint(coordinatorReady)),
-                    new Frame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
+                    new GenerationFrame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
                     this::hear);
             screen.text("\n\n");
         }

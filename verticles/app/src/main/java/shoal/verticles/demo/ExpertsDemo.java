@@ -1,5 +1,7 @@
 package shoal.verticles.demo;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +22,6 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.expert.ExpertSlots;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
@@ -221,7 +222,7 @@ public final class ExpertsDemo {
         try (var client = new GenerateClient(environment, null, tools.software())) {
             return client.generate(
                     List.of(DemoSwarm.endpoint(coordinator)),
-                    new Frame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
+                    new GenerationFrame.Generate(options.prompt().text(), options.tokens(), options.sampling()),
                     piece -> hear(piece, expectedTokens));
         }
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.demo;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +14,6 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
@@ -243,6 +244,6 @@ public final class TogetherDemo {
 
     private GenerateClient.Answer ask(GenerateClient client, Endpoint coordinator, int tokens, Consumer<String> heard) {
         return client.generate(
-                List.of(coordinator), new Frame.Generate(options.prompt().text(), tokens, options.sampling()), heard);
+                List.of(coordinator), new GenerationFrame.Generate(options.prompt().text(), tokens, options.sampling()), heard);
     }
 }

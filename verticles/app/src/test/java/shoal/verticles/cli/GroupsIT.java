@@ -1,5 +1,7 @@
 package shoal.verticles.cli;
 
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,7 +23,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
@@ -67,7 +68,7 @@ final class GroupsIT {
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             return client.generate(
                             List.of(coordinator),
-                            new Frame.Generate("Once upon a time", TOKENS, Sampling.GREEDY),
+                            new GenerationFrame.Generate("Once upon a time", TOKENS, Sampling.GREEDY),
                             _ -> {
                                 if (heard.incrementAndGet() == 10) {
                                     midway.run();

@@ -1,5 +1,7 @@
 package shoal.verticles.cli;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -28,7 +30,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.member.InvitationCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -188,8 +189,8 @@ final class OpenPortsIT {
             InvitationCode code = InvitationCode.parse(up.firstInvitation());
             QuicEndpoint guest = open("bob", key, "", null);
             PeerConnection owner = guest.connectAsGuest(door).await();
-            var wish = new Frame.Redeem(code.ticket(), "bob", 0, false, List.of());
-            var book = new SwarmStore(store).admitted(owner.id(), (Frame.Admitted)
+            var wish = new MembershipFrame.Redeem(code.ticket(), "bob", 0, false, List.of());
+            var book = new SwarmStore(store).admitted(owner.id(), (MembershipFrame.Admitted)
                     owner.ask(StreamKind.MEMBERS, wish, BOUND).await());
             guest.close().await();
             QuicEndpoint member = open("bob", key, "", book.admission());

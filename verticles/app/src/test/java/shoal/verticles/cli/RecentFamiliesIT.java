@@ -1,5 +1,7 @@
 package shoal.verticles.cli;
 
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -30,7 +32,6 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.arch.Architectures;
 import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.TinyModels;
@@ -177,7 +178,7 @@ final class RecentFamiliesIT {
                                             ? DEEPSEEK4_TOKENS
                                             : Long.MAX_VALUE)
                             .toList();
-                    var wish = new Frame.Generate(
+                    var wish = new GenerationFrame.Generate(
                             prompt.path("prompt").asString(), Math.max(1, expected.size()), Sampling.GREEDY);
                     List<Integer> said =
                             client.generate(List.of(door), wish, _ -> {}).tokens();

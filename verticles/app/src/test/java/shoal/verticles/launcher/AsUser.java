@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
@@ -11,7 +13,7 @@ import shoal.codec.wire.StreamKind;
 public record AsUser(Machine.Running coordinator, String user) {
     /** @param body empty for a GET */
     public String ask(String path, String body) {
-        var ask = new Frame.DoorAsk(
+        var ask = new ProxyFrame.DoorAsk(
                 body.isEmpty() ? "GET" : "POST",
                 path,
                 "",
@@ -31,7 +33,7 @@ public record AsUser(Machine.Running coordinator, String user) {
                         stream.end();
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof Frame.DoorBytes(ByteBuffer some)) {
+                        if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer some)) {
                             answer.appendBytes(Frame.copy(some));
                         }
                     });

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -21,7 +23,6 @@ import shoal.bridge.model.ModelFile;
 import shoal.codec.audit.Claim;
 import shoal.codec.audit.SignedReceipt;
 import shoal.codec.base.MalformedException;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.CommandFactory;
@@ -158,7 +159,7 @@ class AuditedGroupTest {
         var heard = new AtomicInteger();
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             client.askForReceipts();
-            var request = new Frame.Generate("Once upon a time", tokens, WARM.withGrammar("root ::= [a-z ,.]{2000}"));
+            var request = new GenerationFrame.Generate("Once upon a time", tokens, WARM.withGrammar("root ::= [a-z ,.]{2000}"));
             return client.generate(List.of(swarm.address("coordinator")), request, _ -> {
                         if (heard.incrementAndGet() == 8) {
                             afterEight.run();

@@ -1,5 +1,9 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -33,7 +37,6 @@ import shoal.codec.audit.SignedReceipt;
 import shoal.codec.audit.Verdict;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.bus.BusAddresses;
@@ -108,7 +111,7 @@ class AuditedSwarmTest {
                     .toList();
             verify(Files.writeString(directory.resolve("event.json"), events.getLast()));
 
-            Path receipt = receipt(swarm, new Frame.Generate("Once upon a time", 30, WARM, List.of(".")));
+            Path receipt = receipt(swarm, new GenerationFrame.Generate("Once upon a time", 30, WARM, List.of(".")));
             verify(receipt, "--model", SmallSwarm.MODEL.toString());
             verify(Files.writeString(
                     directory.resolve("floats.json"),
@@ -204,7 +207,7 @@ class AuditedSwarmTest {
             start(swarm, HOLD, OFTEN);
             var changed = new AtomicBoolean();
             swarm.onFrame = frame -> {
-                if (frame instanceof Frame.Activation rows
+                if (frame instanceof BatchFrame.Activation rows
                         && rows.head().tokenCount() == 5
                         && rows.head().slices().getFirst().firstPosition() == 0
                         && !changed.getAndSet(true)) {
@@ -239,7 +242,7 @@ class AuditedSwarmTest {
                     "Once upon a time there was a little girl who liked to play in the garden with her dog and her cat, and";
             for (Sampling sampling : List.of(Sampling.GREEDY, WARM.withMirostat(new Sampling.Mirostat(2, 0.5f)))) {
                 verify(
-                        receipt(swarm, new Frame.Generate(prompt, 60, sampling)),
+                        receipt(swarm, new GenerationFrame.Generate(prompt, 60, sampling)),
                         "--model",
                         SmallSwarm.MODEL.toString());
             }
@@ -271,7 +274,7 @@ class AuditedSwarmTest {
                 client.askForReceipts();
                 answer = client.generate(
                         List.of(swarm.address("coordinator")),
-                        new Frame.Generate("Once upon a time", 300, WARM.withGrammar("root ::= [a-z ,.]{2000}")),
+                        new GenerationFrame.Generate("Once upon a time", 300, WARM.withGrammar("root ::= [a-z ,.]{2000}")),
                         _ -> {
                             if (heard.incrementAndGet() == 20) {
                                 swarm.end(dies);
@@ -340,7 +343,7 @@ class AuditedSwarmTest {
                 Map.of(swarm.id("one"), "one", swarm.id("other"), "other", swarm.id("spare"), "spare");
         var stages = new ArrayList<String>();
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
-            client.generate(List.of(swarm.address("coordinator")), new Frame.Generate("A", 1, Sampling.GREEDY), _ -> {})
+            client.generate(List.of(swarm.address("coordinator")), new GenerationFrame.Generate("A", 1, Sampling.GREEDY), _ -> {})
                     .stages()
                     .forEach(stage -> stages.add(names.get(stage.node())));
         }
@@ -398,7 +401,7 @@ class AuditedSwarmTest {
         return verdicts.getFirst();
     }
 
-    private Path receipt(SmallSwarm swarm, Frame.Generate request) throws IOException {
+    private Path receipt(SmallSwarm swarm, GenerationFrame.Generate request) throws IOException {
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             client.askForReceipts();
             GenerateClient.Answer answer = client.generate(List.of(swarm.address("coordinator")), request, _ -> {});

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.LivenessFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.vertx.core.Future;
@@ -33,10 +35,10 @@ class EventLoopsTest {
             try {
                 occupyOtherLoops(node, release);
 
-                Frame reply = link.ask(StreamKind.WATCH, new Frame.Beat(Epoch.FIRST, 7), Duration.ofSeconds(20))
+                Frame reply = link.ask(StreamKind.WATCH, new LivenessFrame.Beat(Epoch.FIRST, 7), Duration.ofSeconds(20))
                         .await();
 
-                assertEquals(7, ((Frame.BeatBack) reply).number());
+                assertEquals(7, ((LivenessFrame.BeatBack) reply).number());
             } finally {
                 release.complete(true);
             }

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ExpertFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -18,7 +20,6 @@ import shoal.bridge.make.RandomModel;
 import shoal.bridge.make.Recipe;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.serving.Users;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -88,7 +89,7 @@ class GatekeeperSwarmTest {
                     List.of(new ExpertId(1, 2)),
                     swarm.received.get("node").stream()
                             .flatMap(frame ->
-                                    frame instanceof Frame.ExpertWish wish ? wish.announced().stream() : Stream.empty())
+                                    frame instanceof ExpertFrame.ExpertWish wish ? wish.announced().stream() : Stream.empty())
                             .toList());
             String metrics = send(HttpRequest.newBuilder(api.resolve("/metrics")));
             assertTrue(metrics.matches("(?s).*\nshoal_expert_misses_total\\{[^}]*} [1-9].*"), metrics);

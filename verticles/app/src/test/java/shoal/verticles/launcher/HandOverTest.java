@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -7,7 +9,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
 
@@ -29,7 +30,7 @@ class HandOverTest {
             swarm.log.awaitLine(swarm.id("far").toShortHex() + " stands by for layers 0-7");
             swarm.assertAnswers(30, Sampling.GREEDY, () -> {});
             assertTrue(swarm.received.get("far").stream()
-                    .noneMatch(frame -> frame instanceof Frame.Activation || frame instanceof Frame.TokenBatch));
+                    .noneMatch(frame -> frame instanceof BatchFrame.Activation || frame instanceof BatchFrame.TokenBatch));
             swarm.end("first");
             swarm.awaitReady("far");
             swarm.assertAnswers(10, Sampling.GREEDY, () -> {});
@@ -46,7 +47,7 @@ class HandOverTest {
             swarm.node("far", 25);
             swarm.log.awaitLine(swarm.id("far").toShortHex() + " stands by for layers 0-7");
             swarm.assertAnswers(240, new Sampling(2f, 0, 1, 0, 42), () -> swarm.end("first"));
-            assertTrue(swarm.received.get("far").stream().anyMatch(frame -> frame instanceof Frame.TokenBatch));
+            assertTrue(swarm.received.get("far").stream().anyMatch(frame -> frame instanceof BatchFrame.TokenBatch));
         }
     }
 

@@ -1,5 +1,9 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -40,7 +44,6 @@ import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;
@@ -155,17 +158,17 @@ class HoldersTest {
             var refusal = new CompletableFuture<ErrorCode>();
             holder.open(StreamKind.EXPERTS)
                     .onSuccess(stream -> stream.onFrame(frame -> {
-                                if (frame instanceof Frame.Refused refused) {
+                                if (frame instanceof ConnectionFrame.Refused refused) {
                                     refusal.complete(refused.code());
                                 } else {
-                                    stream.send(new Frame.RunExpert(1, 0, 0, ByteBuffer.allocate(1024)));
+                                    stream.send(new ExpertFrame.RunExpert(1, 0, 0, ByteBuffer.allocate(1024)));
                                 }
                             })
-                            .send(new Frame.FollowExperts(file.piecesRoot(), file.pieceLength())));
+                            .send(new ExpertFrame.FollowExperts(file.piecesRoot(), file.pieceLength())));
             assertEquals(
                     ErrorCode.NOT_ALLOWED,
                     refusal.orTimeout(30, TimeUnit.SECONDS).join());
-            var outside = new Frame.RequestExpert(file.piecesRoot(), 0, 8);
+            var outside = new ExpertFrame.RequestExpert(file.piecesRoot(), 0, 8);
             assertEquals(
                     ErrorCode.NOT_FOUND,
                     assertThrows(

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static shoal.verticles.launcher.Interception.intercept;
 
@@ -13,7 +15,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 
 /** One step takes hundreds of times as long as those before it. */
@@ -35,7 +36,7 @@ class LongStepTest {
         try (var swarm = new SmallSwarm(directory)) {
             var words = new AtomicInteger();
             swarm.onSend = frame -> {
-                words.addAndGet(frame instanceof Frame.Computing ? 1 : 0);
+                words.addAndGet(frame instanceof BatchFrame.Computing ? 1 : 0);
                 return frame;
             };
             swarm.aroundKernels("a", this::slowed);
@@ -45,7 +46,7 @@ class LongStepTest {
             swarm.http("/v1/completions", REQUEST);
 
             swarm.onFrame = frame -> {
-                if (frame instanceof Frame.TokenBatch) {
+                if (frame instanceof BatchFrame.TokenBatch) {
                     swarm.onFrame = _ -> {};
                     words.set(0);
                     inNextStep.set(() -> {
@@ -60,7 +61,7 @@ class LongStepTest {
 
             var noticed = new CompletableFuture<Void>();
             swarm.onFrame = frame -> {
-                if (frame instanceof Frame.TokenBatch) {
+                if (frame instanceof BatchFrame.TokenBatch) {
                     swarm.onFrame = _ -> {};
                     inNextStep.set(noticed::join);
                 }

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -22,7 +24,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.trace.Collector;
 import shoal.verticles.trace.Collector.Received;
@@ -115,10 +116,10 @@ class MonitoredSwarmTest {
 
     /** The last stage's node is stopped while it holds back the third step, so the answer cannot end before the failover. */
     private void aFailoverIsASpan(String standby) throws Exception {
-        String last = swarm.received.get("a").stream().anyMatch(Frame.Activation.class::isInstance) ? "a" : "b";
+        String last = swarm.received.get("a").stream().anyMatch(BatchFrame.Activation.class::isInstance) ? "a" : "b";
         var steps = new AtomicInteger();
         swarm.onFrame = frame -> {
-            if (frame instanceof Frame.Activation && steps.incrementAndGet() == 3) {
+            if (frame instanceof BatchFrame.Activation && steps.incrementAndGet() == 3) {
                 swarm.running(last).peers().close();
                 swarm.liftMemoryLimit(last.equals("a") ? "b" : "a");
             }

@@ -1,5 +1,9 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -21,7 +25,7 @@ class OwnFaultsTest {
             swarm.start(Role.NODE, "node");
             swarm.start(Role.COORDINATOR, "coordinator", "coordinator.warmUpSeconds=0");
             swarm.awaitReady("node");
-            swarm.onSend = frame -> frame instanceof Frame.TokensSampled result ? beyondTheVocabulary(result) : frame;
+            swarm.onSend = frame -> frame instanceof BatchFrame.TokensSampled result ? beyondTheVocabulary(result) : frame;
             String broken = swarm.http("/v1/completions", "{\"prompt\":\"Once\",\"max_tokens\":4}");
             assertTrue(broken.contains("the coordinator failed with"), broken);
 
@@ -30,14 +34,14 @@ class OwnFaultsTest {
         }
     }
 
-    private static Frame beyondTheVocabulary(Frame.TokensSampled result) {
-        return new Frame.TokensSampled(
+    private static Frame beyondTheVocabulary(BatchFrame.TokensSampled result) {
+        return new BatchFrame.TokensSampled(
                 result.pipeline(),
                 result.epoch(),
                 result.microBatch(),
                 result.busyMicros(),
                 result.tokens().stream()
-                        .map(each -> new Frame.SampledToken(
+                        .map(each -> new SessionToken(
                                 each.session(), each.position(), 1 << 20, 0, List.of(), each.state()))
                         .toList(),
                 List.of());

@@ -1,5 +1,9 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -66,7 +70,7 @@ class PrivateSwarmTest {
             answerThroughAFailover(swarm);
             assertTrue(Stream.of("one", "other")
                     .flatMap(name -> swarm.received.get(name).stream())
-                    .anyMatch(Frame.Barrier.class::isInstance));
+                    .anyMatch(BatchFrame.Barrier.class::isInstance));
 
             swarm.start(Role.COORDINATOR, "foreign", "coordinator.standby=true");
             swarm.log.awaitLine("coordinator .* is not in coordinator.privateNodes.*");
@@ -105,7 +109,7 @@ class PrivateSwarmTest {
             swarm.assertAnswers(48, Sampling.GREEDY, () -> {});
         } while (Stream.of("stranger", "spare")
                 .flatMap(name -> swarm.received.get(name).stream())
-                .noneMatch(frame -> frame instanceof Frame.Activation rows
+                .noneMatch(frame -> frame instanceof BatchFrame.Activation rows
                         && rows.head().slices().getFirst().unverified() > 0));
 
         List<Frame> seen = Stream.of("stranger", "spare")
@@ -115,13 +119,13 @@ class PrivateSwarmTest {
         for (Frame frame : seen) {
             assertTrue(WITHOUT_TOKENS.contains(frame.type()), () -> "a stranger got " + frame.type());
             switch (frame) {
-                case Frame.Activation rows -> {
+                case BatchFrame.Activation rows -> {
                     assertEquals(256, rows.hiddenSize());
                     slices.addAll(rows.head().slices());
                 }
-                case Frame.Replay(BatchHead head) -> slices.addAll(head.slices());
-                case Frame.Prefix _ -> assertInstanceOf(KvMessage.BeginBackup.class, KvMessage.of(frame));
-                case Frame.KeyValues pages -> assertEquals(new LayerRange(1, 6), pages.layers());
+                case BatchFrame.Replay(BatchHead head) -> slices.addAll(head.slices());
+                case KvCacheFrame.Prefix _ -> assertInstanceOf(KvMessage.BeginBackup.class, KvMessage.of(frame));
+                case KvCacheFrame.KeyValues pages -> assertEquals(new LayerRange(1, 6), pages.layers());
                 default -> {}
             }
         }
@@ -130,7 +134,7 @@ class PrivateSwarmTest {
                 slices.stream().flatMap(slice -> slice.drafted().stream()).collect(Collectors.toSet()));
 
         assertTrue(
-                swarm.received.get("spare").stream().anyMatch(Frame.Activation.class::isInstance),
+                swarm.received.get("spare").stream().anyMatch(BatchFrame.Activation.class::isInstance),
                 "the spare never computed");
     }
 }

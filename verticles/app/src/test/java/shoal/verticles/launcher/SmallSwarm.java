@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.vertx.core.Future;
@@ -263,7 +265,7 @@ final class SmallSwarm implements AutoCloseable {
         var heard = new AtomicInteger();
         try (var client = new GenerateClient(Environment.ofProcess(), null, "test")) {
             GenerateClient.Answer answer = client.generate(
-                    List.of(address("coordinator")), new Frame.Generate(prompt, tokens, sampling), _ -> {
+                    List.of(address("coordinator")), new GenerationFrame.Generate(prompt, tokens, sampling), _ -> {
                         if (heard.incrementAndGet() == tokens / 3) {
                             midway.run();
                         }

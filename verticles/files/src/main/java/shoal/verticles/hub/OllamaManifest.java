@@ -1,5 +1,7 @@
 package shoal.verticles.hub;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -11,7 +13,6 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -59,7 +60,7 @@ record OllamaManifest(String name, JsonNode json, Path blobs) {
             JsonNode value = parameter.getValue();
             if (parameter.getKey().equals("stop")) {
                 for (JsonNode text : value.isArray() ? value : List.of(value)) {
-                    if (isStopText(text) && stop.size() < Frame.Generate.MAX_STOPS) {
+                    if (isStopText(text) && stop.size() < GenerationFrame.Generate.MAX_STOPS) {
                         stop.add(text.asString());
                     } else {
                         unused.add("the stop text " + text);
@@ -94,7 +95,7 @@ record OllamaManifest(String name, JsonNode json, Path blobs) {
     private static boolean isStopText(JsonNode text) {
         return text.isString()
                 && !text.asString().isEmpty()
-                && text.asString().getBytes(StandardCharsets.UTF_8).length <= Frame.Generate.MAX_STOP_BYTES;
+                && text.asString().getBytes(StandardCharsets.UTF_8).length <= GenerationFrame.Generate.MAX_STOP_BYTES;
     }
 
     private JsonNode jsonOf(String kind) throws IOException {

@@ -1,5 +1,9 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.BitSet;
@@ -76,7 +80,7 @@ final class DownloadSource {
     boolean listed;
     boolean offersFile;
     /** The whole files that it has listed. */
-    List<Frame.FileEntry> files = List.of();
+    List<FileEntry> files = List.of();
     /** It may cut the file into pieces of another length, so their numbers mean nothing here. */
     boolean cutsOtherwise;
 
@@ -171,9 +175,9 @@ final class DownloadSource {
             stream.send(frame);
         } else if (seed != null) {
             seed.send(frame);
-        } else if (foreign != null && frame instanceof Frame.RequestPiece request) {
+        } else if (foreign != null && frame instanceof PieceFrame.RequestPiece request) {
             foreign.request(request.firstBlock(), request.blockCount());
-        } else if (foreign != null && frame instanceof Frame.CancelRequest cancel) {
+        } else if (foreign != null && frame instanceof PieceFrame.CancelRequest cancel) {
             foreign.cancel(cancel.firstBlock(), cancel.blockCount());
         }
     }

@@ -1,5 +1,11 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -483,7 +489,7 @@ final class FileDownload implements DownloadSourceList.Listener {
             return;
         }
         reach(StartupMilestone.LIST_ASKED, "LIST_FILES asked of " + source);
-        ask(source, DownloadSource.Question.LIST, new Frame.ListFiles());
+        ask(source, DownloadSource.Question.LIST, new PieceFrame.ListFiles());
         askOn(source);
     }
 
@@ -521,7 +527,7 @@ final class FileDownload implements DownloadSourceList.Listener {
         Metainfo known = metainfo;
         if (known != null && transfer != null) {
             if (!source.joined && !source.questions.contains(DownloadSource.Question.FOLLOW)) {
-                ask(source, DownloadSource.Question.FOLLOW, new Frame.Follow(known.piecesRoot()));
+                ask(source, DownloadSource.Question.FOLLOW, new PieceFrame.Follow(known.piecesRoot()));
             }
         } else if (known == null
                 && !deciding
@@ -534,7 +540,7 @@ final class FileDownload implements DownloadSourceList.Listener {
                     StartupMilestone.LIST_ANSWERED,
                     "LIST_FILES answered by " + source + ", which does not list " + wanted.name() + " as whole");
             reach(StartupMilestone.METADATA_ASKED, "REQUEST_METADATA " + wanted.name() + " asked of " + source);
-            ask(source, DownloadSource.Question.METADATA, new Frame.RequestMetadata(wanted.hash()));
+            ask(source, DownloadSource.Question.METADATA, new PieceFrame.RequestMetadata(wanted.hash()));
         }
     }
 
@@ -546,47 +552,47 @@ final class FileDownload implements DownloadSourceList.Listener {
     @Override
     public void heard(DownloadSource source, Frame frame) {
         switch (frame) {
-            case Frame.FileList(List<Frame.FileEntry> files) -> {
+            case PieceFrame.FileList(List<FileEntry> files) -> {
                 answered(source, DownloadSource.Question.LIST);
                 listed(source, files);
             }
-            case Frame.Metadata metadata -> {
+            case PieceFrame.Metadata metadata -> {
                 answered(source, DownloadSource.Question.METADATA);
                 decide(source, metadata);
             }
-            case Frame.Holding holding -> {
+            case PieceFrame.Holding holding -> {
                 answered(source, DownloadSource.Question.FOLLOW);
                 if (transfer != null) {
                     transfer.join(source, holding);
                 }
             }
-            case Frame.Have have -> {
+            case PieceFrame.Have have -> {
                 if (transfer != null) {
                     transfer.has(source, have);
                 }
             }
-            case Frame.Placed placed -> {
+            case PieceFrame.Placed placed -> {
                 if (transfer != null) {
                     transfer.placed(source, placed);
                 }
             }
-            case Frame.Followers(Hash256 root, List<Contact> contacts) -> {
+            case PieceFrame.Followers(Hash256 root, List<Contact> contacts) -> {
                 if (transfer != null && transfer.isOurs(root)) {
                     contacts.forEach(sources::add);
                     sources.connectDue(StateMachineDriver.nowNanos());
                 }
             }
-            case Frame.PieceData data -> {
+            case PieceFrame.PieceData data -> {
                 if (transfer != null) {
                     transfer.arrived(source, data, source.stream == null ? null : source.stream.lease());
                 }
             }
-            case Frame.PieceRefused refusal -> {
+            case PieceFrame.PieceRefused refusal -> {
                 if (transfer != null) {
                     transfer.refused(source, refusal);
                 }
             }
-            case Frame.Refused(ErrorCode code, String message) -> refused(source, code, message);
+            case ConnectionFrame.Refused(ErrorCode code, String message) -> refused(source, code, message);
             default -> throw new MalformedException("frame " + frame.type() + " answers nothing that was asked");
         }
     }
@@ -600,7 +606,7 @@ final class FileDownload implements DownloadSourceList.Listener {
         source.askedNanos = StateMachineDriver.nowNanos();
     }
 
-    private void listed(DownloadSource source, List<Frame.FileEntry> files) {
+    private void listed(DownloadSource source, List<FileEntry> files) {
         source.listed = true;
         source.files = files;
         source.offersFile = files.stream()
@@ -633,7 +639,7 @@ final class FileDownload implements DownloadSourceList.Listener {
 
     // ------------------------------------------------------------------------------------------------ metadata
 
-    private void decide(DownloadSource source, Frame.Metadata metadata) {
+    private void decide(DownloadSource source, PieceFrame.Metadata metadata) {
         metadataFrom = null;
         if (metainfo != null || deciding) {
             return;

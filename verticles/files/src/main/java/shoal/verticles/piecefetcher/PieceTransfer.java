@@ -1,5 +1,7 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Vertx;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -218,7 +220,7 @@ final class PieceTransfer {
     // ------------------------------------------------------------------------------------------------ what peers say
 
     /** A source has said what it has. */
-    void join(DownloadSource source, Frame.Holding holding) {
+    void join(DownloadSource source, PieceFrame.Holding holding) {
         if (!isOurs(holding.piecesRoot())) {
             return;
         }
@@ -260,7 +262,7 @@ final class PieceTransfer {
         }
     }
 
-    void has(DownloadSource source, Frame.Have have) {
+    void has(DownloadSource source, PieceFrame.Have have) {
         if (source.joined && isOurs(have.piecesRoot()) && !source.cutsOtherwise) {
             has(source, have.firstPiece(), have.pieceCount());
         }
@@ -274,14 +276,14 @@ final class PieceTransfer {
         feed(new Input.PeerHas(Objects.requireNonNull(source.key), firstPiece, pieceCount));
     }
 
-    void placed(DownloadSource source, Frame.Placed placed) {
+    void placed(DownloadSource source, PieceFrame.Placed placed) {
         if (source.joined && isOurs(placed.piecesRoot()) && !source.cutsOtherwise) {
             feed(new Input.PeerPlaced(Objects.requireNonNull(source.key), placed.firstPiece(), placed.pieceCount()));
         }
     }
 
     /** @throws MalformedException if these are no whole blocks of the file */
-    void arrived(DownloadSource source, Frame.PieceData data, @Nullable PooledBuffer lease) {
+    void arrived(DownloadSource source, PieceFrame.PieceData data, @Nullable PooledBuffer lease) {
         if (!source.joined || !isOurs(data.piecesRoot())) {
             return;
         }
@@ -296,7 +298,7 @@ final class PieceTransfer {
         feed(new Input.BlocksArrived(Objects.requireNonNull(source.key), data.firstBlock(), count));
     }
 
-    void refused(DownloadSource source, Frame.PieceRefused refusal) {
+    void refused(DownloadSource source, PieceFrame.PieceRefused refusal) {
         if (!source.joined || !isOurs(refusal.piecesRoot())) {
             return;
         }
@@ -325,14 +327,14 @@ final class PieceTransfer {
                 if (source != null) {
                     source.expect(shape, firstBlock, blockCount);
                     listener.firstRequest(source);
-                    source.send(new Frame.RequestPiece(root, firstBlock, blockCount));
+                    source.send(new PieceFrame.RequestPiece(root, firstBlock, blockCount));
                 }
             }
             case Effect.CancelRequest(PeerKey peer, long firstBlock, int blockCount) -> {
                 DownloadSource source = joined.get(peer);
                 if (source != null) {
                     source.forget(shape, firstBlock, blockCount);
-                    source.send(new Frame.CancelRequest(root, firstBlock, blockCount));
+                    source.send(new PieceFrame.CancelRequest(root, firstBlock, blockCount));
                 }
             }
             case Effect.Verify(PeerKey peer, int piece) -> verify(peer, piece);
@@ -372,7 +374,7 @@ final class PieceTransfer {
 
     private void tellNews(DownloadSource source) {
         if (source.stream != null && !source.news.isEmpty() && !source.cutsOtherwise) {
-            source.stream.send(Frame.Have.ofAll(metainfo.piecesRoot(), source.news));
+            source.stream.send(PieceFrame.Have.ofAll(metainfo.piecesRoot(), source.news));
         }
         source.news.clear();
     }

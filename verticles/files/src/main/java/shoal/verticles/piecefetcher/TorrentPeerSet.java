@@ -1,5 +1,7 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Context;
 import java.net.URI;
 import java.nio.ByteBuffer;
@@ -13,7 +15,6 @@ import java.util.SequencedMap;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.Bitfield;
 import shoal.codec.swarm.PeerKey;
-import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.peer.TorrentPeer;
@@ -76,7 +77,7 @@ final class TorrentPeerSet implements TorrentPeerSink {
             try {
                 DownloadSource source = joined.get(peer);
                 if (source != null) {
-                    transfer.arrived(source, new Frame.PieceData(file.piecesRoot(), firstBlock, data), lease);
+                    transfer.arrived(source, new PieceFrame.PieceData(file.piecesRoot(), firstBlock, data), lease);
                 }
             } finally {
                 lease.release();

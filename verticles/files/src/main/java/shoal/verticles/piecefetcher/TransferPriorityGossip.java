@@ -1,12 +1,13 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -70,7 +71,7 @@ final class TransferPriorityGossip {
                     .onSuccess(stream -> stream.onClose(() -> told.remove(peer, opened))
                             .onFrame(_ -> stream.reset())); // It refuses while it starts, and is told the next change.
         }
-        var work = new Frame.Work(own);
+        var work = new PieceFrame.Work(own);
         if (told.get(peer) instanceof Future<FrameStream> opened) {
             opened.onSuccess(stream -> stream.send(work));
         }
@@ -83,7 +84,7 @@ final class TransferPriorityGossip {
         });
         stream.onClose(() -> forget(stream));
         stream.onFrame(frame -> {
-            if (frame instanceof Frame.Work(Set<Urgency> work)) {
+            if (frame instanceof PieceFrame.Work(Set<Urgency> work)) {
                 heard.put(stream, work);
                 sum();
             }

@@ -1,5 +1,9 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.PieceFrame;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -46,7 +50,7 @@ final class WebSeed {
     private final WebSeedClient server;
     private final Supplier<@Nullable Metainfo> known;
     private final Listener listener;
-    private final ArrayDeque<Frame.RequestPiece> waiting = new ArrayDeque<>();
+    private final ArrayDeque<PieceFrame.RequestPiece> waiting = new ArrayDeque<>();
     private final Map<Thread, Frame> running = new HashMap<>();
     private boolean closed;
 
@@ -62,12 +66,12 @@ final class WebSeed {
             return;
         }
         switch (frame) {
-            case Frame.ListFiles _ -> listener.heard(this, new Frame.FileList(List.of()));
-            case Frame.RequestMetadata(Hash256 hash) -> start(frame, () -> metadata(hash));
-            case Frame.Follow(Hash256 root) -> start(frame, () -> probe(root));
-            case Frame.RequestPiece request -> waiting.add(request);
-            case Frame.CancelRequest(Hash256 root, long firstBlock, int blockCount) ->
-                cancel(new Frame.RequestPiece(root, firstBlock, blockCount));
+            case PieceFrame.ListFiles _ -> listener.heard(this, new PieceFrame.FileList(List.of()));
+            case PieceFrame.RequestMetadata(Hash256 hash) -> start(frame, () -> metadata(hash));
+            case PieceFrame.Follow(Hash256 root) -> start(frame, () -> probe(root));
+            case PieceFrame.RequestPiece request -> waiting.add(request);
+            case PieceFrame.CancelRequest(Hash256 root, long firstBlock, int blockCount) ->
+                cancel(new PieceFrame.RequestPiece(root, firstBlock, blockCount));
             default -> throw new IllegalStateException("a web server is not told " + frame.type());
         }
         startWaiting();
@@ -83,22 +87,22 @@ final class WebSeed {
     private Frame metadata(Hash256 hash) throws IOException {
         return server.torrent(hash)
                 .<Frame>map(found ->
-                        new Frame.Metadata(ByteBuffer.wrap(found.infoBytes()), ByteBuffer.wrap(found.pieceLayer())))
-                .orElseGet(() -> new Frame.Refused(
+                        new PieceFrame.Metadata(ByteBuffer.wrap(found.infoBytes()), ByteBuffer.wrap(found.pieceLayer())))
+                .orElseGet(() -> new ConnectionFrame.Refused(
                         ErrorCode.NOT_FOUND, "there is no .torrent beside it; fetch takes one by --torrent"));
     }
 
     /** Requests one byte. The response shows the file's size, and whether ranges are supported. */
     private Frame probe(Hash256 root) throws IOException {
         server.range(metainfo(), 0, 1);
-        return new Frame.Holding(
+        return new PieceFrame.Holding(
                 root, ByteBuffer.wrap(Bitfield.all(metainfo().pieces().count()).toBytes()));
     }
 
-    private Frame blocks(Frame.RequestPiece asked) throws IOException {
+    private Frame blocks(PieceFrame.RequestPiece asked) throws IOException {
         int size = (int) metainfo().pieces().sizeOfBlocks(asked.firstBlock(), asked.blockCount());
         byte[] bytes = server.range(metainfo(), asked.firstBlock() * Pieces.BLOCK_SIZE, size);
-        return new Frame.PieceData(asked.piecesRoot(), asked.firstBlock(), ByteBuffer.wrap(bytes));
+        return new PieceFrame.PieceData(asked.piecesRoot(), asked.firstBlock(), ByteBuffer.wrap(bytes));
     }
 
     private Metainfo metainfo() {
@@ -107,7 +111,7 @@ final class WebSeed {
 
     private void startWaiting() {
         while (!waiting.isEmpty() && running.size() < server.concurrency()) {
-            Frame.RequestPiece next = waiting.remove();
+            PieceFrame.RequestPiece next = waiting.remove();
             start(next, () -> blocks(next));
         }
     }
@@ -140,7 +144,7 @@ final class WebSeed {
         }
         if (failure instanceof HttpStatusException refusal) {
             int status = refusal.status();
-            if ((status == 429 || status == 503) && question instanceof Frame.RequestPiece) {
+            if ((status == 429 || status == 503) && question instanceof PieceFrame.RequestPiece) {
                 server.slowDown();
             }
             long seconds = Math.min(refusal.retryAfterSeconds(), MAX_PAUSE_SECONDS);
@@ -148,7 +152,7 @@ final class WebSeed {
                     + (seconds > 0 ? " and asks to wait " + seconds + " s" : "")
                     + (status == 401 || status == 403 ? "; it needs a valid login or a new link" : "");
             listener.failed(
-                    this, why, !refusal.isTransient() && question instanceof Frame.Follow, Duration.ofSeconds(seconds));
+                    this, why, !refusal.isTransient() && question instanceof PieceFrame.Follow, Duration.ofSeconds(seconds));
         } else {
             listener.failed(
                     this,
@@ -159,7 +163,7 @@ final class WebSeed {
         close();
     }
 
-    private void cancel(Frame.RequestPiece request) {
+    private void cancel(PieceFrame.RequestPiece request) {
         waiting.remove(request);
         for (Thread thread : List.copyOf(running.keySet())) {
             if (running.remove(thread, request)) {

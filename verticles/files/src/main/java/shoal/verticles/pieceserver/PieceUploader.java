@@ -1,5 +1,7 @@
 package shoal.verticles.pieceserver;
 
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -25,7 +27,6 @@ import shoal.codec.swarm.Bans;
 import shoal.codec.swarm.PeerKey;
 import shoal.codec.swarm.UploadScheduler;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.driver.RateLimitedLog;
 import shoal.verticles.driver.StateMachineDriver;
@@ -40,7 +41,7 @@ final class PieceUploader {
     private static final Logger LOG = LoggerFactory.getLogger(PieceUploader.class);
     private static final int MAX_STREAMS_PER_PEER = 16;
     private static final int FRAME_BYTES = 256 * 1024;
-    private static final int MAX_FRAME_BYTES = Frame.RequestPiece.MAX_BLOCKS * Pieces.BLOCK_SIZE;
+    private static final int MAX_FRAME_BYTES = PieceFrame.RequestPiece.MAX_BLOCKS * Pieces.BLOCK_SIZE;
 
     private final Vertx vertx;
     private final Context vertxContext;
@@ -85,7 +86,7 @@ final class PieceUploader {
 
     private record Request(
             UploadSession session,
-            Frame.RequestPiece asked,
+            PieceFrame.RequestPiece asked,
             long bytes,
             int frameBytes,
             SeededFile file,
@@ -96,7 +97,7 @@ final class PieceUploader {
          * Removes pieces from the request, and returns whether none are left. This has no effect once sending has
          * begun.
          */
-        boolean cancel(Frame.CancelRequest cancel) {
+        boolean cancel(PieceFrame.CancelRequest cancel) {
             long from = Math.max(cancel.firstBlock(), asked.firstBlock()) - asked.firstBlock();
             long to = Math.min(cancel.firstBlock() + cancel.blockCount(), asked.firstBlock() + asked.blockCount())
                     - asked.firstBlock();
@@ -199,7 +200,7 @@ final class PieceUploader {
         }
     }
 
-    private void requested(UploadSession session, Frame.RequestPiece asked) {
+    private void requested(UploadSession session, PieceFrame.RequestPiece asked) {
         SeededFile file = catalog.at(asked.piecesRoot());
         if (file == null || !file.has(asked.firstBlock(), asked.blockCount())) {
             session.refuse(asked, ErrorCode.NOT_FOUND);
@@ -220,14 +221,14 @@ final class PieceUploader {
     }
 
     /** Records a requester's pieces, so that other peers can be redirected to it. */
-    private void told(UploadSession session, Frame.Have have) {
+    private void told(UploadSession session, PieceFrame.Have have) {
         SeededFile file = catalog.at(have.piecesRoot());
         if (file != null) {
             file.told(session, have.firstPiece(), have.pieceCount());
         }
     }
 
-    private void withdrawn(UploadSession session, Frame.CancelRequest cancel) {
+    private void withdrawn(UploadSession session, PieceFrame.CancelRequest cancel) {
         withdraw(session, request -> request.asked.piecesRoot().equals(cancel.piecesRoot()) && request.cancel(cancel));
     }
 
@@ -317,7 +318,7 @@ final class PieceUploader {
             scheduler.feed(new UploadScheduler.Input.Sent(peer, number));
             return;
         }
-        Frame.RequestPiece asked = request.asked;
+        PieceFrame.RequestPiece asked = request.asked;
         vertx.executeBlocking(() -> read(request), false)
                 .onFailure(failure -> {
                     if (stopped) { // A worker was interrupted, and the piece is no longer needed.
@@ -342,7 +343,7 @@ final class PieceUploader {
      * is in flight, and each buffer is reusable as soon as the transport has taken it.
      */
     private List<PooledBuffer> read(Request request) throws IOException {
-        Frame.RequestPiece asked = request.asked;
+        PieceFrame.RequestPiece asked = request.asked;
         var parts = new ArrayList<PooledBuffer>();
         try {
             int frameBlocks = request.frameBytes / Pieces.BLOCK_SIZE;
@@ -368,7 +369,7 @@ final class PieceUploader {
             if (request.cancelled.nextClearBit(block) >= block + blocks) {
                 part.release();
             } else {
-                var frame = new Frame.PieceData(request.asked.piecesRoot(), request.asked.firstBlock() + block, data);
+                var frame = new PieceFrame.PieceData(request.asked.piecesRoot(), request.asked.firstBlock() + block, data);
                 sent.add(request.session
                         .send(frame)
                         .onSuccess(_ -> scheduler.feed(new UploadScheduler.Input.Taken(request.session.key())))

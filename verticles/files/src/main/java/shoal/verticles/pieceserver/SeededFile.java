@@ -1,5 +1,7 @@
 package shoal.verticles.pieceserver;
 
+import shoal.codec.wire.PieceFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -79,11 +81,11 @@ final class SeededFile {
                 others.add(its);
             }
             if (contact != null) {
-                other.hint(new Frame.Followers(metainfo.piecesRoot(), List.of(contact)));
+                other.hint(new PieceFrame.Followers(metainfo.piecesRoot(), List.of(contact)));
             }
         }
         if (!others.isEmpty()) {
-            session.hint(new Frame.Followers(metainfo.piecesRoot(), others));
+            session.hint(new PieceFrame.Followers(metainfo.piecesRoot(), others));
         }
         if (firstCopies != null) {
             firstCopies.placedWithOthers(session.key()).stream()
@@ -123,7 +125,7 @@ final class SeededFile {
     }
 
     private void tellPlaced(UploadSession session, int firstPiece, int count) {
-        session.hint(new Frame.Placed(metainfo.piecesRoot(), firstPiece, count));
+        session.hint(new PieceFrame.Placed(metainfo.piecesRoot(), firstPiece, count));
     }
 
     int pieceOf(long block) {
@@ -145,7 +147,7 @@ final class SeededFile {
     }
 
     /** @param asked an info-hash, whose name is returned, or the pieces root, which has none */
-    Frame.Metadata metadata(Hash256 asked) {
+    PieceFrame.Metadata metadata(Hash256 asked) {
         Metainfo named = names.stream()
                 .filter(name -> name.infoHash().hash().equals(asked))
                 .findFirst()
@@ -155,12 +157,12 @@ final class SeededFile {
         return frameOf(named.infoHash().hash().equals(asked) ? named : named.plain());
     }
 
-    static Frame.Metadata frameOf(Metainfo named) {
-        return new Frame.Metadata(ByteBuffer.wrap(named.infoBytes()), ByteBuffer.wrap(named.pieceLayer()));
+    static PieceFrame.Metadata frameOf(Metainfo named) {
+        return new PieceFrame.Metadata(ByteBuffer.wrap(named.infoBytes()), ByteBuffer.wrap(named.pieceLayer()));
     }
 
-    Frame.Holding holding() {
+    PieceFrame.Holding holding() {
         byte[] bits = Bitfield.of(verified, metainfo.pieces().count()).toBytes();
-        return new Frame.Holding(metainfo.piecesRoot(), ByteBuffer.wrap(bits));
+        return new PieceFrame.Holding(metainfo.piecesRoot(), ByteBuffer.wrap(bits));
     }
 }

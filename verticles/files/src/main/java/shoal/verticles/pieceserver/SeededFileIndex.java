@@ -1,5 +1,9 @@
 package shoal.verticles.pieceserver;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.eventbus.ReplyException;
@@ -22,7 +26,6 @@ import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.swarm.FirstCopies;
 import shoal.codec.swarm.PeerKey;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.DhtMessage;
@@ -257,7 +260,7 @@ final class SeededFileIndex {
     }
 
     /** What is asked for by pieces root, by info-hash, or by the v2 info-hash of its hybrid torrent; null if it is not here. */
-    Future<Frame.@Nullable Metadata> metadata(Hash256 hash) {
+    Future<PieceFrame.@Nullable Metadata> metadata(Hash256 hash) {
         SeededFile taken = known(hash);
         return (taken != null ? Future.<@Nullable SeededFile>succeededFuture(taken) : lookUp(hash))
                 .compose(file -> file != null
@@ -300,10 +303,10 @@ final class SeededFileIndex {
     }
 
     /** The whole files, by name. */
-    Frame.FileList fileList() {
-        return new Frame.FileList(wholeFiles()
-                .limit(Frame.FileList.MAX_FILES)
-                .map(file -> new Frame.FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))
+    PieceFrame.FileList fileList() {
+        return new PieceFrame.FileList(wholeFiles()
+                .limit(PieceFrame.FileList.MAX_FILES)
+                .map(file -> new FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))
                 .toList());
     }
 }

@@ -1,5 +1,9 @@
 package shoal.verticles.pieceserver;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.ArrayList;
@@ -56,9 +60,9 @@ final class UploadSession {
     }
 
     void start(
-            BiConsumer<UploadSession, Frame.RequestPiece> requested,
-            BiConsumer<UploadSession, Frame.CancelRequest> withdrawn,
-            BiConsumer<UploadSession, Frame.Have> told) {
+            BiConsumer<UploadSession, PieceFrame.RequestPiece> requested,
+            BiConsumer<UploadSession, PieceFrame.CancelRequest> withdrawn,
+            BiConsumer<UploadSession, PieceFrame.Have> told) {
         stream.onDrain(this::tellNews);
         stream.onEnd(stream::end);
         stream.onFrame(frame -> {
@@ -66,16 +70,16 @@ final class UploadSession {
                 return;
             }
             switch (frame) {
-                case Frame.ListFiles _ -> answer(() -> Future.<Frame>succeededFuture(catalog.fileList()));
-                case Frame.RequestMetadata(Hash256 hash) ->
+                case PieceFrame.ListFiles _ -> answer(() -> Future.<Frame>succeededFuture(catalog.fileList()));
+                case PieceFrame.RequestMetadata(Hash256 hash) ->
                     answer(() -> catalog.metadata(hash)
                             .<Frame>map(found -> found == null || isHidden(hash) ? notHere(hash) : found));
-                case Frame.Follow(Hash256 root) -> answer(() -> find(root).<Frame>map(file -> follow(root, file)));
-                case Frame.RequestPiece request
+                case PieceFrame.Follow(Hash256 root) -> answer(() -> find(root).<Frame>map(file -> follow(root, file)));
+                case PieceFrame.RequestPiece request
                 when isHidden(request.piecesRoot()) -> refuse(request, ErrorCode.NOT_FOUND);
-                case Frame.RequestPiece request -> requested.accept(this, request);
-                case Frame.CancelRequest cancel -> withdrawn.accept(this, cancel);
-                case Frame.Have have -> told.accept(this, have);
+                case PieceFrame.RequestPiece request -> requested.accept(this, request);
+                case PieceFrame.CancelRequest cancel -> withdrawn.accept(this, cancel);
+                case PieceFrame.Have have -> told.accept(this, have);
                 default -> {
                     log.warn("{} sent {}, which is no question", stream.peer(), frame.type());
                     stream.refuse(ErrorCode.MALFORMED, frame.type() + " is no question");
@@ -140,7 +144,7 @@ final class UploadSession {
     }
 
     private static Frame notHere(Hash256 hash) {
-        return new Frame.Refused(ErrorCode.NOT_FOUND, "no file " + hash.toShortHex() + " is here");
+        return new ConnectionFrame.Refused(ErrorCode.NOT_FOUND, "no file " + hash.toShortHex() + " is here");
     }
 
     /**
@@ -153,7 +157,7 @@ final class UploadSession {
         }
         lastAnswer = lastAnswer
                 .transform(_ -> closed ? Future.failedFuture("the stream is closed") : question.get())
-                .otherwise(_ -> new Frame.Refused(ErrorCode.INTERNAL, "the file cannot be read"))
+                .otherwise(_ -> new ConnectionFrame.Refused(ErrorCode.INTERNAL, "the file cannot be read"))
                 .compose(frame -> {
                     unsent--;
                     Promise<Void> taken = Promise.promise();
@@ -167,8 +171,8 @@ final class UploadSession {
                 });
     }
 
-    void refuse(Frame.RequestPiece asked, ErrorCode code) {
-        send(new Frame.PieceRefused(asked.piecesRoot(), asked.firstBlock(), code));
+    void refuse(PieceFrame.RequestPiece asked, ErrorCode code) {
+        send(new PieceFrame.PieceRefused(asked.piecesRoot(), asked.firstBlock(), code));
     }
 
     /** Announces a piece shortly, batched with others, or when the stream has room again. */
@@ -187,7 +191,7 @@ final class UploadSession {
             return;
         }
         var frames = new ArrayList<Frame>();
-        news.forEach((file, pieces) -> frames.addAll(Frame.Have.ofAll(file.metainfo.piecesRoot(), pieces)));
+        news.forEach((file, pieces) -> frames.addAll(PieceFrame.Have.ofAll(file.metainfo.piecesRoot(), pieces)));
         news.clear();
         counted(() -> stream.send(frames));
     }

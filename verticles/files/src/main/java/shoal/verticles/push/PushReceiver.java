@@ -1,5 +1,9 @@
 package shoal.verticles.push;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Vertx;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -74,14 +78,14 @@ final class PushReceiver {
         });
         stream.onFrame(frame -> {
             switch (frame) {
-                case Frame.Metadata offer -> offered(offer);
-                case Frame.PieceData data -> arrived(data);
+                case PieceFrame.Metadata offer -> offered(offer);
+                case PieceFrame.PieceData data -> arrived(data);
                 default -> throw new MalformedException("frame " + frame.type() + " is nothing that is pushed");
             }
         });
     }
 
-    private void offered(Frame.Metadata offer) {
+    private void offered(PieceFrame.Metadata offer) {
         if (busy || file != null) {
             throw new MalformedException("a file is offered before the one before it is whole");
         }
@@ -101,7 +105,7 @@ final class PushReceiver {
                     name = taken.name();
                     mayReplace = taken.mayReplace();
                     verified = begun.verified().toBitSet();
-                    stream.send(new Frame.Holding(
+                    stream.send(new PieceFrame.Holding(
                             begun.piecesRoot(), ByteBuffer.wrap(begun.verified().toBytes())));
                     finishIfWhole();
                 });
@@ -112,9 +116,9 @@ final class PushReceiver {
 
     private Offer begin(byte[] info, byte[] layer) throws IOException {
         Metainfo offered = Metainfo.ofInfo(info, layer);
-        if (offered.pieceLength() > Frame.PieceData.MAX_DATA_BYTES) {
+        if (offered.pieceLength() > PieceFrame.PieceData.MAX_DATA_BYTES) {
             throw new MalformedException(
-                    "pieces of " + offered.pieceLength() + " bytes, allowed at most " + Frame.PieceData.MAX_DATA_BYTES);
+                    "pieces of " + offered.pieceLength() + " bytes, allowed at most " + PieceFrame.PieceData.MAX_DATA_BYTES);
         }
         String wantedName = Metainfo.checkName(storedName.apply(offered.name()));
         if (wantedName.startsWith(".") || !GgufListing.isGgufName(wantedName)) {
@@ -150,7 +154,7 @@ final class PushReceiver {
         stream.refuse(code, String.valueOf(failure.getMessage()));
     }
 
-    private void arrived(Frame.PieceData data) {
+    private void arrived(PieceFrame.PieceData data) {
         Metainfo known = file;
         if (known == null || !known.piecesRoot().equals(data.piecesRoot())) {
             throw new MalformedException("a piece of a file that is not being pushed");
@@ -175,14 +179,14 @@ final class PushReceiver {
                         return;
                     }
                     if (!right) {
-                        stream.send(new Frame.PieceRefused(known.piecesRoot(), block, ErrorCode.MALFORMED));
+                        stream.send(new PieceFrame.PieceRefused(known.piecesRoot(), block, ErrorCode.MALFORMED));
                         return;
                     }
                     verified.set(piece);
                     bus.tell(
                             BusAddresses.PIECES_VERIFIED,
                             new TransferMessage.PiecesVerified(known.piecesRoot(), piece, 1));
-                    stream.send(new Frame.Have(known.piecesRoot(), piece, 1));
+                    stream.send(new PieceFrame.Have(known.piecesRoot(), piece, 1));
                     finishIfWhole();
                 });
     }
@@ -214,8 +218,8 @@ final class PushReceiver {
                     bus.tell(
                             BusAddresses.FILE_STORED,
                             new TransferMessage.FileStored(now.piecesRoot(), infoHash, now.name(), now.length()));
-                    stream.send(new Frame.FileList(
-                            List.of(new Frame.FileEntry(infoHash, now.piecesRoot(), now.name(), now.length()))));
+                    stream.send(new PieceFrame.FileList(
+                            List.of(new FileEntry(infoHash, now.piecesRoot(), now.name(), now.length()))));
                 });
     }
 

@@ -1,5 +1,11 @@
 package shoal.verticles.push;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -101,13 +107,13 @@ public final class PushSender {
             return;
         }
         current = upload;
-        stream.send(new Frame.Metadata(
+        stream.send(new PieceFrame.Metadata(
                 ByteBuffer.wrap(upload.metainfo.infoBytes()), ByteBuffer.wrap(upload.metainfo.pieceLayer())));
     }
 
     private void heard(Frame frame) {
         Upload upload = current;
-        if (frame instanceof Frame.Refused(ErrorCode code, String message)) {
+        if (frame instanceof ConnectionFrame.Refused(ErrorCode code, String message)) {
             fail(new PeerRefusedException(code, stream.peer() + " refuses: " + message));
             return;
         }
@@ -115,7 +121,7 @@ public final class PushSender {
             throw new MalformedException("frame " + frame.type() + " answers nothing");
         }
         switch (frame) {
-            case Frame.Holding holding -> {
+            case PieceFrame.Holding holding -> {
                 Bitfield has = Bitfield.parse(
                         Frame.copy(holding.bitfield()), upload.metainfo.pieces().count());
                 for (int piece = has.nextSet(0); piece >= 0; piece = has.nextSet(piece + 1)) {
@@ -125,7 +131,7 @@ public final class PushSender {
                 upload.progress.accept(upload.thereBytes);
                 sendOn(upload);
             }
-            case Frame.Have(Hash256 _, int piece, int count) -> {
+            case PieceFrame.Have(Hash256 _, int piece, int count) -> {
                 if (count != 1 || piece >= upload.metainfo.pieces().count()) {
                     throw new MalformedException("an answer to a piece that was not sent");
                 }
@@ -134,10 +140,10 @@ public final class PushSender {
                 upload.progress.accept(upload.thereBytes);
                 sendOn(upload);
             }
-            case Frame.PieceRefused refused ->
+            case PieceFrame.PieceRefused refused ->
                 fail(new IllegalStateException(upload.metainfo.name() + " has changed since it was hashed (block "
                         + refused.firstBlock() + "). Push it again."));
-            case Frame.FileList(List<Frame.FileEntry> files)
+            case PieceFrame.FileList(List<FileEntry> files)
             when files.size() == 1 -> {
                 current = null;
                 upload.done.tryComplete(
@@ -183,7 +189,7 @@ public final class PushSender {
                     if (current == upload) {
                         upload.sent += size;
                         stream.send(
-                                new Frame.PieceData(upload.metainfo.piecesRoot(), pieces.firstBlockOf(piece), data));
+                                new PieceFrame.PieceData(upload.metainfo.piecesRoot(), pieces.firstBlockOf(piece), data));
                         sendOn(upload);
                     }
                 }));

@@ -1,5 +1,7 @@
 package shoal.verticles.piecefetcher;
 
+import shoal.codec.wire.PieceFrame;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -144,7 +146,7 @@ class WebSeedTest {
                 outcome.complete(pause + " " + why);
             }
         };
-        new WebSeed(server, () -> metainfo, listener).send(new Frame.RequestPiece(metainfo.piecesRoot(), 0, 1));
+        new WebSeed(server, () -> metainfo, listener).send(new PieceFrame.RequestPiece(metainfo.piecesRoot(), 0, 1));
         return outcome.orTimeout(50, TimeUnit.SECONDS).join();
     }
 

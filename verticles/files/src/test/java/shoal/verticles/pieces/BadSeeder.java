@@ -1,5 +1,9 @@
 package shoal.verticles.pieces;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.net.QuicStream;
@@ -70,16 +74,16 @@ final class BadSeeder implements AutoCloseable {
 
     private void answer(FrameStream stream, Frame frame) {
         switch (frame) {
-            case Frame.ListFiles _ ->
-                stream.send(new Frame.FileList(List.of(
-                        new Frame.FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))));
-            case Frame.RequestMetadata _ ->
-                stream.send(new Frame.Metadata(ByteBuffer.wrap(file.infoBytes()), ByteBuffer.wrap(file.pieceLayer())));
-            case Frame.Follow _ ->
-                stream.send(new Frame.Holding(
+            case PieceFrame.ListFiles _ ->
+                stream.send(new PieceFrame.FileList(List.of(
+                        new FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))));
+            case PieceFrame.RequestMetadata _ ->
+                stream.send(new PieceFrame.Metadata(ByteBuffer.wrap(file.infoBytes()), ByteBuffer.wrap(file.pieceLayer())));
+            case PieceFrame.Follow _ ->
+                stream.send(new PieceFrame.Holding(
                         file.piecesRoot(),
                         ByteBuffer.wrap(Bitfield.all(file.pieces().count()).toBytes())));
-            case Frame.RequestPiece request -> {
+            case PieceFrame.RequestPiece request -> {
                 asked.countDown();
                 misbehave(stream, request);
             }
@@ -87,7 +91,7 @@ final class BadSeeder implements AutoCloseable {
         }
     }
 
-    private void misbehave(FrameStream stream, Frame.RequestPiece request) {
+    private void misbehave(FrameStream stream, PieceFrame.RequestPiece request) {
         int blocks = (int) file.pieces().blockCount();
         switch (fault) {
             case CORRUPT -> {
@@ -104,7 +108,7 @@ final class BadSeeder implements AutoCloseable {
             case ENDLESS -> endless(stream, blocks, 0);
             case NOTHING -> {}
             case ONE_BYTE_A_SECOND -> {
-                byte[] whole = FrameEncoder.toBytes(new Frame.PieceData(
+                byte[] whole = FrameEncoder.toBytes(new PieceFrame.PieceData(
                         file.piecesRoot(),
                         request.firstBlock(),
                         ByteBuffer.wrap(part(request.firstBlock(), request.blockCount()))));
@@ -123,13 +127,13 @@ final class BadSeeder implements AutoCloseable {
 
     private void endless(FrameStream stream, int blocks, int block) {
         if (!closed && dropped.getCount() > 0) {
-            stream.send(new Frame.PieceData(file.piecesRoot(), block, ByteBuffer.wrap(part(block, 1))))
+            stream.send(new PieceFrame.PieceData(file.piecesRoot(), block, ByteBuffer.wrap(part(block, 1))))
                     .onSuccess(_ -> stream.context().runOnContext(_ -> endless(stream, blocks, (block + 1) % blocks)));
         }
     }
 
     private void send(FrameStream stream, long firstBlock, byte[] data) {
-        stream.send(new Frame.PieceData(file.piecesRoot(), firstBlock, ByteBuffer.wrap(data)));
+        stream.send(new PieceFrame.PieceData(file.piecesRoot(), firstBlock, ByteBuffer.wrap(data)));
     }
 
     private byte[] part(long firstBlock, int count) {

@@ -1,5 +1,7 @@
 package shoal.verticles.pieces;
 
+import shoal.codec.wire.PieceFrame;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -108,10 +110,10 @@ class FaultsTest {
         FrameStream stream = await(connect(deaf, seeder).compose(connected -> connected.open(StreamKind.PIECES)));
         int many = 7 * MIB / 2 / Pieces.BLOCK_SIZE;
         for (int i = 0; i < 14; i++) {
-            stream.send(new Frame.RequestPiece(file.piecesRoot(), 0, many));
+            stream.send(new PieceFrame.RequestPiece(file.piecesRoot(), 0, many));
         }
-        stream.send(new Frame.RequestPiece(file.piecesRoot(), many, 4));
-        stream.send(new Frame.RequestPiece(file.piecesRoot(), many + 4, many));
+        stream.send(new PieceFrame.RequestPiece(file.piecesRoot(), many, 4));
+        stream.send(new PieceFrame.RequestPiece(file.piecesRoot(), many + 4, many));
         assertTimeoutPreemptively(Duration.ofSeconds(20), () -> {
             while (seeder.server.sentBytes() < 9L * many * Pieces.BLOCK_SIZE) {
                 Thread.yield();
@@ -130,7 +132,7 @@ class FaultsTest {
         Peer seeder = seeder(bytes);
         Peer deaf = peer("deaf", Role.NODE, List.of());
         FrameStream stream = await(connect(deaf, seeder).compose(connected -> connected.open(StreamKind.PIECES)));
-        List<Frame> questions = Collections.nCopies(100, new Frame.RequestMetadata(file.piecesRoot()));
+        List<Frame> questions = Collections.nCopies(100, new PieceFrame.RequestMetadata(file.piecesRoot()));
         assertTimeoutPreemptively(
                 Duration.ofSeconds(60),
                 () -> assertThrows(CompletionException.class, () -> {
@@ -142,7 +144,7 @@ class FaultsTest {
                 CompletionException.class,
                 () -> await(connect(deaf, seeder)
                         .compose(connected ->
-                                connected.ask(StreamKind.PIECES, new Frame.ListFiles(), Duration.ofSeconds(20)))));
+                                connected.ask(StreamKind.PIECES, new PieceFrame.ListFiles(), Duration.ofSeconds(20)))));
         String line = String.valueOf(refused.getCause().getMessage());
         assertTrue(line.endsWith("was not read; it may ask again later"), line);
         Peer other = peer("other", Role.NODE, List.of());

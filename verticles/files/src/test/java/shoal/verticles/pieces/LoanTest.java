@@ -1,5 +1,9 @@
 package shoal.verticles.pieces;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.PieceFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
@@ -75,11 +79,11 @@ class LoanTest {
             for (Peer peer : List.of(lender, taker)) {
                 Peer other = peer == lender ? taker : lender;
                 assertEquals(
-                        new Frame.FileList(List.of()),
+                        new PieceFrame.FileList(List.of()),
                         Peer.await(other.endpoint
                                 .connect(peer.contact())
                                 .compose(connection -> connection.ask(
-                                        StreamKind.PIECES, new Frame.ListFiles(), Duration.ofSeconds(20)))));
+                                        StreamKind.PIECES, new PieceFrame.ListFiles(), Duration.ofSeconds(20)))));
                 assertEquals(List.of(), peer.store.list());
             }
             assertEquals(List.of(), told);
@@ -104,7 +108,7 @@ class LoanTest {
             for (Right right : List.of(Right.COMPUTE, Right.ASK)) {
                 PeerConnection asking = Peer.await(member(vertx, right).connect(lender.contact()));
                 for (Frame question : List.of(
-                        new Frame.RequestMetadata(root), new Frame.Follow(root), new Frame.RequestPiece(root, 0, 4))) {
+                        new PieceFrame.RequestMetadata(root), new PieceFrame.Follow(root), new PieceFrame.RequestPiece(root, 0, 4))) {
                     Promise<Frame> answer = Promise.promise();
                     asking.open(StreamKind.PIECES)
                             .onSuccess(stream ->
@@ -112,7 +116,7 @@ class LoanTest {
                     Frame got = Peer.await(answer.future());
                     assertEquals(
                             right == Right.ASK,
-                            got instanceof Frame.Refused || got instanceof Frame.PieceRefused,
+                            got instanceof ConnectionFrame.Refused || got instanceof PieceFrame.PieceRefused,
                             question::toString);
                 }
             }

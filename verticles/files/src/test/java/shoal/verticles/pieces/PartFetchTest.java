@@ -1,5 +1,7 @@
 package shoal.verticles.pieces;
 
+import shoal.codec.wire.PieceFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -32,7 +34,6 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -95,7 +96,7 @@ class PartFetchTest {
         try (var log = new CapturedLog()) {
             for (int i = 0; i < 40; i++) {
                 await(connection
-                        .ask(StreamKind.PIECES, new Frame.FileList(List.of()), Duration.ofSeconds(20))
+                        .ask(StreamKind.PIECES, new PieceFrame.FileList(List.of()), Duration.ofSeconds(20))
                         .otherwiseEmpty());
             }
             long lines = log.rest().stream()

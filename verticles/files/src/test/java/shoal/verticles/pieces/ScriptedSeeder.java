@@ -1,5 +1,9 @@
 package shoal.verticles.pieces;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -76,7 +80,7 @@ final class ScriptedSeeder implements AutoCloseable {
         held.clear();
         int count = file.pieces().count();
         if (piecesHeld < count) {
-            var rest = new Frame.Have(file.piecesRoot(), piecesHeld, count - piecesHeld);
+            var rest = new PieceFrame.Have(file.piecesRoot(), piecesHeld, count - piecesHeld);
             followers.forEach(stream -> stream.send(rest));
             piecesHeld = count;
         }
@@ -84,24 +88,24 @@ final class ScriptedSeeder implements AutoCloseable {
 
     private synchronized void answer(FrameStream stream, Frame frame) {
         switch (frame) {
-            case Frame.ListFiles _ ->
-                stream.send(new Frame.FileList(List.of(
-                        new Frame.FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))));
-            case Frame.RequestMetadata _ ->
-                stream.send(new Frame.Metadata(ByteBuffer.wrap(file.infoBytes()), ByteBuffer.wrap(file.pieceLayer())));
-            case Frame.Follow _ -> {
+            case PieceFrame.ListFiles _ ->
+                stream.send(new PieceFrame.FileList(List.of(
+                        new FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length()))));
+            case PieceFrame.RequestMetadata _ ->
+                stream.send(new PieceFrame.Metadata(ByteBuffer.wrap(file.infoBytes()), ByteBuffer.wrap(file.pieceLayer())));
+            case PieceFrame.Follow _ -> {
                 var pieces = new BitSet();
                 pieces.set(0, piecesHeld);
-                stream.send(new Frame.Holding(
+                stream.send(new PieceFrame.Holding(
                         file.piecesRoot(),
                         ByteBuffer.wrap(
                                 Bitfield.of(pieces, file.pieces().count()).toBytes())));
                 followers.add(stream);
             }
-            case Frame.RequestPiece request -> {
+            case PieceFrame.RequestPiece request -> {
                 int offset = (int) (request.firstBlock() * BLOCK);
                 int size = (int) Math.min(request.blockCount() * BLOCK, bytes.length - offset);
-                Runnable send = () -> stream.send(new Frame.PieceData(
+                Runnable send = () -> stream.send(new PieceFrame.PieceData(
                         file.piecesRoot(), request.firstBlock(), ByteBuffer.wrap(bytes, offset, size)));
                 if (blocksAllowed >= request.blockCount()) {
                     blocksAllowed -= request.blockCount();

@@ -1,5 +1,7 @@
 package shoal.verticles.pieces;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -25,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
@@ -145,7 +146,7 @@ class UrgencyTest {
                 UrgencyTest::relayed,
                 "torrent.stallSeconds=1");
         peers.add(far);
-        var file = new Frame.FileEntry(model.infoHash().hash(), model.piecesRoot(), model.name(), model.length());
+        var file = new FileEntry(model.infoHash().hash(), model.piecesRoot(), model.name(), model.length());
         assertThrows(
                 CompletionException.class,
                 () -> await(far.bus.ask(BusAddresses.FETCH, TransferMessage.FetchFile.copy(file, false))));

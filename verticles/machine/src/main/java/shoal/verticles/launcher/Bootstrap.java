@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -15,7 +17,6 @@ import shoal.codec.base.Backoff;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.identity.Identity;
@@ -41,7 +42,7 @@ final class Bootstrap {
      * @return what it said; without bus members, it takes commands by QUIC alone
      * @throws IllegalStateException with cause and remedy when time is up or this machine is refused
      */
-    static Frame.Welcome awaitWelcome(
+    static ConnectionFrame.Welcome awaitWelcome(
             List<Endpoint> bootstrap,
             List<Contact> saved,
             Duration timeout,
@@ -52,7 +53,7 @@ final class Bootstrap {
     }
 
     /** @param relays lead to peers that are known by id, and a bootstrap that is among them is tried over TCP too */
-    static Frame.Welcome awaitWelcome(
+    static ConnectionFrame.Welcome awaitWelcome(
             List<Endpoint> bootstrap,
             List<Contact> saved,
             List<Endpoint> relays,
@@ -77,7 +78,7 @@ final class Bootstrap {
                 for (Endpoint target : bootstrap) {
                     try {
                         PeerConnection peer = await(endpoint.connect(target));
-                        Frame.Welcome welcome = peer.welcome();
+                        ConnectionFrame.Welcome welcome = peer.welcome();
                         if (welcome != null && isInCluster(peer, welcome)) {
                             await(endpoint.close());
                             return welcome;
@@ -93,7 +94,7 @@ final class Bootstrap {
                 }
                 if (!saved.isEmpty()) {
                     try {
-                        Frame.Welcome welcome = await(greetAny(endpoint, saved));
+                        ConnectionFrame.Welcome welcome = await(greetAny(endpoint, saved));
                         LOG.info("joins by a saved contact, without a bootstrap");
                         await(endpoint.close());
                         return welcome;
@@ -121,16 +122,16 @@ final class Bootstrap {
         }
     }
 
-    private static boolean isInCluster(PeerConnection peer, Frame.Welcome welcome) {
+    private static boolean isInCluster(PeerConnection peer, ConnectionFrame.Welcome welcome) {
         return !welcome.busMembers().isEmpty() || peer.info().takes(StreamKind.COMMAND);
     }
 
     /** Greets all side by side. A refusal is not final here, since that machine may belong to another swarm by now. */
-    private static Future<Frame.Welcome> greetAny(QuicEndpoint endpoint, List<Contact> saved) {
-        Promise<Frame.Welcome> first = Promise.promise();
+    private static Future<ConnectionFrame.Welcome> greetAny(QuicEndpoint endpoint, List<Contact> saved) {
+        Promise<ConnectionFrame.Welcome> first = Promise.promise();
         List<Future<Void>> greetings = saved.stream()
                 .map(contact -> endpoint.connect(contact).compose(peer -> {
-                    Frame.Welcome welcome = peer.welcome();
+                    ConnectionFrame.Welcome welcome = peer.welcome();
                     if (welcome == null || !isInCluster(peer, welcome)) {
                         return peer.close();
                     }

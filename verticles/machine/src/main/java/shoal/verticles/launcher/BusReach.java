@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.Vertx;
@@ -79,7 +81,7 @@ public final class BusReach extends VerticleBase {
 
     private void answer(FrameStream stream, Frame frame) {
         PeerConnection peer = stream.peer();
-        if (!(frame instanceof Frame.DialBack(Endpoint address))) {
+        if (!(frame instanceof ConnectionFrame.DialBack(Endpoint address))) {
             stream.refuse(ErrorCode.UNSUPPORTED, "DIAL_BACK is taken here, not " + frame.type());
             return;
         }
@@ -92,7 +94,7 @@ public final class BusReach extends VerticleBase {
             if (!failure.isEmpty() && peer.role() != Role.CLIENT) {
                 bypass.accept(peer);
             }
-            stream.send(new Frame.DialedBack(failure, bus)).onSuccess(_ -> stream.end());
+            stream.send(new ConnectionFrame.DialedBack(failure, bus)).onSuccess(_ -> stream.end());
         });
     }
 
@@ -102,9 +104,9 @@ public final class BusReach extends VerticleBase {
     }
 
     /** Fails if the peer has no secret, or no event bus. */
-    public static Future<Frame.DialedBack> askToDial(PeerConnection peer, Endpoint address) {
-        return peer.ask(StreamKind.REACH, new Frame.DialBack(address), ASK_TIMEOUT)
-                .map(Frame.DialedBack.class::cast);
+    public static Future<ConnectionFrame.DialedBack> askToDial(PeerConnection peer, Endpoint address) {
+        return peer.ask(StreamKind.REACH, new ConnectionFrame.DialBack(address), ASK_TIMEOUT)
+                .map(ConnectionFrame.DialedBack.class::cast);
     }
 
     /** Opens a connection and closes it. Completes with the cause of a failure, or with an empty text. */

@@ -1,10 +1,11 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Supplier;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ModelOrigin;
@@ -24,7 +25,7 @@ public record CoordinatorConfig(
         ModelOrigin origin,
         boolean isDefault,
         boolean warmsUp,
-        Supplier<List<Frame.FileEntry>> generators) {
+        Supplier<List<FileEntry>> generators) {
     ModelPreset withOwnTemplate() throws IOException {
         String file = profile.coordinator().chatTemplate();
         return file == null ? preset : preset.withChatTemplate(TemplateFile.read(Path.of(file)));

@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -24,7 +26,6 @@ import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.Kernels;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
@@ -187,7 +188,7 @@ public final class Machine implements AutoCloseable, GpuAdminHandler.Kernels {
 
     /** Joins the clustered bus if this machine takes part in one, and opens QUIC. */
     private Running connect(Identity identity, Membership.Entry entry, OwnAddresses addresses) throws IOException {
-        Frame.Welcome welcome = entry.welcome();
+        ConnectionFrame.Welcome welcome = entry.welcome();
         OwnAddresses.Choice own = entry.bus() == Membership.Bus.JOINED ? addresses.choose(welcome) : null;
         var started = new ProcessBus(
                 environment,

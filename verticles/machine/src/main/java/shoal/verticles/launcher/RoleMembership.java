@@ -1,5 +1,7 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -9,7 +11,6 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.ApiVerticle;
 import shoal.verticles.config.Profile;
@@ -79,7 +80,7 @@ public final class RoleMembership implements Membership {
     public Entry enter(Machine machine, Entry configured, Identity identity, SavedRoutingTable table)
             throws IOException, InterruptedException {
         Profile profile = machine.profile();
-        Frame.Welcome welcome = role == Role.RENDEZVOUS && profile.bootstrap().isEmpty()
+        ConnectionFrame.Welcome welcome = role == Role.RENDEZVOUS && profile.bootstrap().isEmpty()
                 ? null
                 : Bootstrap.awaitWelcome(
                         profile.bootstrapEndpoints(),

@@ -1,5 +1,13 @@
 package shoal.verticles.launcher;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.ProxyFrame;
+
+import shoal.codec.wire.StopReason;
+
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.io.ByteArrayOutputStream;
@@ -120,7 +128,7 @@ final class SwarmGenerator implements TabGenerator {
         return GenerateClient.generate(
                         peers,
                         List.of(Endpoint.of(coordinator.id())),
-                        new Frame.Generate(request.prompt(), request.maxTokens(), sampling),
+                        new GenerationFrame.Generate(request.prompt(), request.maxTokens(), sampling),
                         values,
                         (token, text) -> {
                             if (token != null || !text.isEmpty()) {
@@ -128,7 +136,7 @@ final class SwarmGenerator implements TabGenerator {
                             }
                         },
                         withdrawn)
-                .map(answer -> answer.stopped() == Frame.StopReason.LENGTH);
+                .map(answer -> answer.stopped() == StopReason.LENGTH);
     }
 
     private Future<Boolean> chat(Contact coordinator, Request request, Consumer<Token> heard, Future<Void> withdrawn) {
@@ -189,9 +197,9 @@ final class SwarmGenerator implements TabGenerator {
                         done.tryComplete();
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof Frame.Refused refusal) {
+                        if (frame instanceof ConnectionFrame.Refused refusal) {
                             done.tryFail("its coordinator refuses: " + refusal.message());
-                        } else if (frame instanceof Frame.DoorBytes(ByteBuffer bytes)) {
+                        } else if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer bytes)) {
                             for (byte each : Frame.copy(bytes)) {
                                 if (each == '\n') {
                                     endOfLine.run();
@@ -201,7 +209,7 @@ final class SwarmGenerator implements TabGenerator {
                             }
                         }
                     });
-                    stream.send(new Frame.DoorAsk(method, path, "", "", StandardCharsets.UTF_8.encode(body)));
+                    stream.send(new ProxyFrame.DoorAsk(method, path, "", "", StandardCharsets.UTF_8.encode(body)));
                     done.future().onFailure(_ -> stream.reset());
                 });
         return done.future();

@@ -1,5 +1,7 @@
 package shoal.verticles.machine;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.util.ArrayList;
@@ -17,7 +19,6 @@ import shoal.codec.models.SwarmModel;
 import shoal.codec.pipeline.MixturePlanner;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.residency.SwarmPicture;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
@@ -70,7 +71,7 @@ final class ForecastVerticle extends VerticleBase {
         // A model that is kept loaded has its layers from its coordinator.
         SwarmModel listed = book.models().all().stream()
                 .filter(model -> !model.kept()
-                        && model.weights() instanceof Frame.FileEntry file
+                        && model.weights() instanceof FileEntry file
                         && file.piecesRoot().equals(root))
                 .findFirst()
                 .orElse(null);

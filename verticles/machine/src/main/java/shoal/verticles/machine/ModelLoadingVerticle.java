@@ -1,5 +1,7 @@
 package shoal.verticles.machine;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.io.IOException;
@@ -22,7 +24,6 @@ import shoal.codec.residency.Loadable;
 import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Runner;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -125,7 +126,7 @@ final class ModelLoadingVerticle extends VerticleBase {
     /** An edition is made of what all machines know alike. The roster's size tells a model from another one of the same name. */
     private Loadable loadable(SwarmModel model) {
         Charter charter = book.roster().charter();
-        String weights = model.weights() instanceof Frame.FileEntry file
+        String weights = model.weights() instanceof FileEntry file
                 ? file.piecesRoot().toHex()
                 : model.facts() instanceof ModelFacts facts && !facts.digest().isEmpty()
                         ? facts.digest()

@@ -1,5 +1,7 @@
 package shoal.verticles.machine;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.URI;
@@ -22,7 +24,6 @@ import shoal.codec.member.InvitationCode;
 import shoal.codec.member.Roster;
 import shoal.codec.models.SwarmModel;
 import shoal.codec.residency.ModelState;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -272,9 +273,9 @@ public abstract sealed class RosterMembership implements Membership permits Owne
         // Another administrator may have changed the swarm's keys since the start.
         Profile signed = SettingScope.apply(book.roster().charter(), machine().profile());
         Profile profile = ofCoordinator(draft(signed, Role.COORDINATOR), model).profile();
-        ModelOrigin origin = model.weights() instanceof Frame.FileEntry file
+        ModelOrigin origin = model.weights() instanceof FileEntry file
                 ? new ModelOrigin(
-                        new Frame.FileEntry(file.infoHash(), file.piecesRoot(), model.servedFile(), file.size()),
+                        new FileEntry(file.infoHash(), file.piecesRoot(), model.servedFile(), file.size()),
                         model.projector(),
                         0,
                         model.source(),

@@ -1,9 +1,10 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import java.nio.file.Path;
 import java.util.List;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 
 /** Asks the piece fetcher for the small files that go with a model. */
@@ -11,7 +12,7 @@ public final class AuxiliaryFileFetch {
     private AuxiliaryFileFetch() {}
 
     /** Completes with where the file lies, once all of it is in the store. */
-    public static Future<Path> whole(CommandBus bus, Frame.FileEntry file) {
+    public static Future<Path> whole(CommandBus bus, FileEntry file) {
         var wish = TransferMessage.FetchFile.of(file, new TransferMessage.Part.Whole());
         return bus.ask(BusAddresses.FETCH, wish).map(TransferMessage.FileFetched::path);
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.net.URI;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +25,6 @@ import shoal.codec.residency.ResidencyEffect;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.Runner;
 import shoal.codec.residency.SwarmPicture;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
@@ -241,7 +242,7 @@ public final class BusAddresses {
     public static final Ask<JobMessage.AskJournal, JobMessage.InJournal> JOURNAL = Ask.ofCoordinator("local.journal");
 
     /** The coordinator answers. */
-    public static final Ask<Frame.AskDuty, Frame.OnDuty> DUTY = Ask.ofCoordinator("local.duty");
+    public static final Ask<GenerationFrame.AskDuty, GenerationFrame.OnDuty> DUTY = Ask.ofCoordinator("local.duty");
 
     /** The coordinator listens. */
     public static final Topic<JobMessage.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");

@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import com.hazelcast.cluster.MembershipEvent;
 import com.hazelcast.cluster.MembershipListener;
 import com.hazelcast.config.ClassFilter;
@@ -211,7 +213,7 @@ public final class ClusteredEventBus {
         var local = hazelcast.getCluster().getLocalMember();
         return hazelcast.getCluster().getMembers().stream()
                 .sorted((a, b) -> Boolean.compare(b.equals(local), a.equals(local)))
-                .limit(shoal.codec.wire.Frame.Welcome.MAX_BUS_MEMBERS)
+                .limit(shoal.codec.wire.ConnectionFrame.Welcome.MAX_BUS_MEMBERS)
                 .map(member -> new Endpoint(
                         member.getAddress().getHost(), member.getAddress().getPort()))
                 .toList();

@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -37,7 +39,6 @@ import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.residency.ResidencyInput;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.order.Reply;
@@ -47,7 +48,7 @@ public final class CommandBus {
     private static final Logger LOG = LoggerFactory.getLogger(CommandBus.class);
 
     /** What leaves the process by bus is small; prompts and token lists go by QUIC. */
-    public static final int MAX_ENVELOPE_BYTES = Frame.Envelope.MAX_BYTES;
+    public static final int MAX_ENVELOPE_BYTES = MembershipFrame.Envelope.MAX_BYTES;
 
     private static final int FAILED = 1;
     private static final String COORDINATOR = "coordinator";

@@ -1,5 +1,11 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.StopReason;
+
 import java.io.ByteArrayOutputStream;
 import java.util.List;
 import java.util.Map;
@@ -16,7 +22,6 @@ import shoal.codec.models.PromptProgress;
 import shoal.codec.residency.RequestStatus;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
@@ -37,7 +42,7 @@ public sealed interface JobMessage {
         }
 
         /** A request as the journal has it. Unless it is {@link Resumed}, the journal's tokens are told first. */
-        record Journalled(Frame.JournalBegun begun) implements Prompt {}
+        record Journalled(JournalFrame.JournalBegun begun) implements Prompt {}
 
         /** Token ids, to which nothing is added. */
         record Tokens(List<Integer> ids) implements Prompt {}
@@ -127,7 +132,7 @@ public sealed interface JobMessage {
      * @param preset with the catalogue's sampling
      * @param projector null if it has none
      */
-    record Variant(ModelPreset preset, Frame.@Nullable FileEntry projector) {}
+    record Variant(ModelPreset preset, @Nullable FileEntry projector) {}
 
     /** What a coordinator is asked to compute. */
     sealed interface Job extends JobMessage {
@@ -264,7 +269,7 @@ public sealed interface JobMessage {
     record AskJournal(String answer, String user) implements JobMessage {}
 
     /** @param begun null if the journal does not have it for that user */
-    record InJournal(Frame.@Nullable JournalBegun begun) implements JobMessage {}
+    record InJournal(JournalFrame.@Nullable JournalBegun begun) implements JobMessage {}
 
     /** The answer to a {@link StartGeneration}: the generation runs, or the coordinator refuses it. */
     sealed interface Admission extends JobMessage {}
@@ -418,7 +423,7 @@ public sealed interface JobMessage {
          */
         record Ended(
                 List<ReplyEvent> events,
-                Frame.StopReason reason,
+                StopReason reason,
                 @Nullable String stopText,
                 int tokens,
                 int cachedTokens,
@@ -431,13 +436,13 @@ public sealed interface JobMessage {
                 implements GenerationEvent {
             /** True for an end that the model or the client chose, false for the limit. */
             public boolean stopped() {
-                return reason != Frame.StopReason.LENGTH;
+                return reason != StopReason.LENGTH;
             }
 
             public Ended atLimit() {
                 return new Ended(
                         events,
-                        Frame.StopReason.LENGTH,
+                        StopReason.LENGTH,
                         null,
                         tokens,
                         cachedTokens,

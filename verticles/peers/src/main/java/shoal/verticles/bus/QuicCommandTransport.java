@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.eventbus.ReplyException;
@@ -99,9 +101,9 @@ public final class QuicCommandTransport extends VerticleBase {
                         vertx.setTimer(UNREACHABLE_FOR.toMillis(), _ -> unreachable.remove(to));
                     }
                 })
-                .compose(peer -> peer.ask(StreamKind.COMMAND, new Frame.Envelope(envelope), timeout))
+                .compose(peer -> peer.ask(StreamKind.COMMAND, new MembershipFrame.Envelope(envelope), timeout))
                 .timeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
-                .map(reply -> ((Frame.Envelope) reply).json())
+                .map(reply -> ((MembershipFrame.Envelope) reply).json())
                 .recover(failure -> Future.failedFuture(
                         new ReplyException(ReplyFailure.ERROR, String.valueOf(failure.getMessage()))));
     }
@@ -125,7 +127,7 @@ public final class QuicCommandTransport extends VerticleBase {
         if (peer.isCoordinatorOf(cluster) && carries(peer.id())) {
             peer.open(StreamKind.COMMAND)
                     .compose(stream -> stream.onFrame(_ -> stream.reset())
-                            .send(new Frame.Envelope(envelope))
+                            .send(new MembershipFrame.Envelope(envelope))
                             .compose(_ -> stream.end()))
                     .onFailure(failure -> LOG.debug("{} missed a broadcast: {}", peer, failure.getMessage()));
         }
@@ -133,7 +135,7 @@ public final class QuicCommandTransport extends VerticleBase {
 
     private void take(FrameStream stream, Frame frame) {
         PeerConnection peer = stream.peer();
-        if (!(frame instanceof Frame.Envelope(String json))) {
+        if (!(frame instanceof MembershipFrame.Envelope(String json))) {
             stream.reset();
         } else if (!peer.isTrusted() || !peer.cluster().equals(cluster)) {
             stream.refuse(
@@ -149,7 +151,7 @@ public final class QuicCommandTransport extends VerticleBase {
                 bypassed.add(peer.id()); // It does without the bus, and might miss our broadcasts there.
             }
             bus.requestHere(peers.nodeId(), json)
-                    .onSuccess(reply -> stream.send(new Frame.Envelope(reply)).onSuccess(_ -> stream.end()))
+                    .onSuccess(reply -> stream.send(new MembershipFrame.Envelope(reply)).onSuccess(_ -> stream.end()))
                     .onFailure(failure -> stream.refuse(ErrorCode.NOT_READY, String.valueOf(failure.getMessage())));
         }
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -11,7 +13,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 
 /** The messages within a process about a node's stages. */
@@ -66,7 +67,7 @@ public interface StageMessage {
 
         /** The pieces roots of the files that it reads, that of the weights first. */
         public List<Hash256> roots() {
-            return Stream.concat(Stream.of(piecesRoot), overlays.all().stream().map(Frame.FileEntry::piecesRoot))
+            return Stream.concat(Stream.of(piecesRoot), overlays.all().stream().map(FileEntry::piecesRoot))
                     .toList();
         }
     }

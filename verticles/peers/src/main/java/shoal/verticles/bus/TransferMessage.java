@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.FileEntry;
+
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,7 +16,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertShare;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.peer.TorrentPeerSink;
 
@@ -73,7 +74,7 @@ public interface TransferMessage {
             this(hash, name, hints, part, size, folder, List.of(), part.usualUrgency(), true);
         }
 
-        public static FetchFile of(Frame.FileEntry file, Part part) {
+        public static FetchFile of(FileEntry file, Part part) {
             return new FetchFile(file.piecesRoot(), file.name(), List.of(), part, file.size(), null);
         }
 
@@ -87,7 +88,7 @@ public interface TransferMessage {
          *
          * @param isAsked whether a user has asked for it. No other is worth what a relay's owner pays for it
          */
-        public static FetchFile copy(Frame.FileEntry file, boolean isAsked) {
+        public static FetchFile copy(FileEntry file, boolean isAsked) {
             return new FetchFile(
                     file.piecesRoot(),
                     file.name(),

@@ -1,5 +1,11 @@
 package shoal.verticles.client;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -56,11 +62,11 @@ final class CoordinatorCall {
 
     private final Vertx vertx;
     private final PeerNetwork endpoint;
-    private final Frame.Generate original;
+    private final GenerationFrame.Generate original;
     private final @Nullable SamplingValues chosen;
     private final GenerateClient.Listener heard;
     private final Promise<GenerateClient.Answer> whole = Promise.promise();
-    private final List<Frame.GeneratedToken> pieces = new ArrayList<>();
+    private final List<GenerationFrame.GeneratedToken> pieces = new ArrayList<>();
     private final StringBuilder text = new StringBuilder();
 
     /** The addresses that the caller has named and that have not answered yet. */
@@ -70,7 +76,7 @@ final class CoordinatorCall {
     private final Map<NodeId, Supplier<Future<PeerConnection>>> coordinators = new LinkedHashMap<>();
     private @Nullable StateMachineDriver<Input<Frame>, Effect<Frame>> driver;
     private @Nullable Telling telling;
-    private Frame.@Nullable GenerationStarted started;
+    private GenerationFrame.@Nullable GenerationStarted started;
 
     /** What happens if the first coordinator refuses; null once it is known that another may go on. */
     private @Nullable Consumer<PeerRefusedException> refused;
@@ -79,7 +85,7 @@ final class CoordinatorCall {
     private Hash256 model = Hash256.ZERO;
 
     /** With the first coordinator's recommendations filled in: one that takes over must be asked exactly the same. */
-    private Frame.@Nullable Generate request;
+    private GenerationFrame.@Nullable Generate request;
 
     private long heardNanos = System.nanoTime();
     private boolean hasWoken;
@@ -90,7 +96,7 @@ final class CoordinatorCall {
     CoordinatorCall(
             Vertx vertx,
             PeerNetwork endpoint,
-            Frame.Generate request,
+            GenerationFrame.Generate request,
             @Nullable SamplingValues chosen,
             GenerateClient.Listener heard) {
         this.vertx = vertx;
@@ -154,7 +160,7 @@ final class CoordinatorCall {
                 .onFailure(next::accept);
     }
 
-    private NodeId own(NodeId first, Frame.OnDuty duty, Consumer<Throwable> next) {
+    private NodeId own(NodeId first, GenerationFrame.OnDuty duty, Consumer<Throwable> next) {
         boolean follows = duty.duty() == Duty.STANDING_BY || duty.duty() == Duty.TAKING_OVER;
         model = duty.model();
         refused = follows ? null : next::accept;
@@ -199,13 +205,13 @@ final class CoordinatorCall {
                 });
     }
 
-    private Future<Frame.Generate> learnSampling(PeerConnection peer) {
+    private Future<GenerationFrame.Generate> learnSampling(PeerConnection peer) {
         SamplingValues own = chosen;
         if (own == null || request != null) {
             return Future.succeededFuture(Objects.requireNonNullElse(request, original));
         }
-        return peer.ask(StreamKind.GENERATE, new Frame.AskSampling(), TIMEOUT)
-                .map(Frame.SamplingDefaults.class::cast)
+        return peer.ask(StreamKind.GENERATE, new GenerationFrame.AskSampling(), TIMEOUT)
+                .map(GenerationFrame.SamplingDefaults.class::cast)
                 .map(defaults ->
                         original.withSampling(own.over(defaults.recommended()).applyTo(original.sampling())));
     }
@@ -215,9 +221,9 @@ final class CoordinatorCall {
         if (peer.cluster().isEmpty()) {
             return Future.succeededFuture();
         }
-        return peer.ask(StreamKind.DHT, new Frame.FindProviders(DhtKeys.cluster(peer.cluster())), ASK_TIMEOUT)
+        return peer.ask(StreamKind.DHT, new DhtFrame.FindProviders(DhtKeys.cluster(peer.cluster())), ASK_TIMEOUT)
                 .onSuccess(answer -> {
-                    if (answer instanceof Frame.Providers providers) {
+                    if (answer instanceof DhtFrame.Providers providers) {
                         CoordinatorDiscovery.among(providers.records(), peer.id())
                                 .forEach(other -> coordinators.putIfAbsent(other.id(), () -> endpoint.connect(other)));
                     }
@@ -230,7 +236,7 @@ final class CoordinatorCall {
     }
 
     /** Says now and then what a long failover waits for. */
-    private void tellAwaited(Frame.OnDuty told) {
+    private void tellAwaited(GenerationFrame.OnDuty told) {
         boolean recovers = told.duty() == Duty.RECOVERING || told.duty() == Duty.TAKING_OVER;
         if (recovers && waitingReason.isEmpty() && System.nanoTime() - spokeNanos >= AWAITED_NANOS) {
             spokeNanos = System.nanoTime();
@@ -238,8 +244,8 @@ final class CoordinatorCall {
         }
     }
 
-    private static Future<Frame.OnDuty> duty(PeerConnection peer) {
-        return peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), TIMEOUT).map(Frame.OnDuty.class::cast);
+    private static Future<GenerationFrame.OnDuty> duty(PeerConnection peer) {
+        return peer.ask(StreamKind.GENERATE, new GenerationFrame.AskDuty(), TIMEOUT).map(GenerationFrame.OnDuty.class::cast);
     }
 
     private Future<Input<Frame>> ask(PeerConnection peer) {
@@ -266,7 +272,7 @@ final class CoordinatorCall {
                                 .onSuccess(peer -> feed(new Input.Known<>(List.of(peer.id())))));
             case Effect.Deliver<Frame>(Frame frame) -> {
                 spokeNanos = System.nanoTime();
-                var piece = (Frame.GeneratedToken) frame;
+                var piece = (GenerationFrame.GeneratedToken) frame;
                 pieces.add(piece);
                 heardNanos = System.nanoTime();
                 tell(piece.token(), piece.text());
@@ -286,16 +292,16 @@ final class CoordinatorCall {
     }
 
     private void end(Frame last) {
-        if (last instanceof Frame.Refused(ErrorCode code, String message)) {
+        if (last instanceof ConnectionFrame.Refused(ErrorCode code, String message)) {
             whole.tryFail(new PeerRefusedException(code, message));
             return;
         }
-        var done = (Frame.GenerationDone) last;
+        var done = (GenerationFrame.GenerationDone) last;
         tell(null, done.text());
         whole.tryComplete(new GenerateClient.Answer(
                 started == null ? List.of() : started.promptTokens(),
                 started == null ? List.of() : started.stages(),
-                pieces.stream().map(Frame.GeneratedToken::token).toList(),
+                pieces.stream().map(GenerationFrame.GeneratedToken::token).toList(),
                 List.copyOf(pieces),
                 text.toString(),
                 done.stopped(),
@@ -310,8 +316,8 @@ final class CoordinatorCall {
         private final int attempt;
         private final NodeId coordinator;
         private @Nullable FrameStream stream;
-        private Frame.@Nullable Generate sent;
-        private Frame.TokenContext context = new Frame.TokenContext(Provenance.NONE, SamplingState.START);
+        private GenerationFrame.@Nullable Generate sent;
+        private GenerationFrame.TokenContext context = new GenerationFrame.TokenContext(Provenance.NONE, SamplingState.START);
         private @Nullable String receipt;
         private int index;
         private boolean askingWhy;
@@ -329,7 +335,7 @@ final class CoordinatorCall {
                             String.valueOf(failure.getMessage())));
         }
 
-        private void ask(FrameStream opened, Frame.Generate asked, Progress progress) {
+        private void ask(FrameStream opened, GenerationFrame.Generate asked, Progress progress) {
             stream = opened;
             PeerConnection peer = opened.peer();
             if (closed) {
@@ -339,10 +345,10 @@ final class CoordinatorCall {
             opened.onFrame(this::hear)
                     .onClose(() -> broken(ErrorCode.LOST, peer + " went away before the answer was whole. Ask again."));
             if (wantsReceipt) {
-                opened.send(new Frame.WantReceipt());
+                opened.send(new GenerationFrame.WantReceipt());
             }
             index = progress.tokens().size();
-            opened.send(new Frame.Resume(progress));
+            opened.send(new GenerationFrame.Resume(progress));
             opened.send(asked).onSuccess(_ -> opened.end());
             sent = asked;
         }
@@ -353,10 +359,10 @@ final class CoordinatorCall {
             }
             askingWhy = true;
             stream.peer()
-                    .ask(StreamKind.GENERATE, new Frame.AskWaiting(), TIMEOUT)
+                    .ask(StreamKind.GENERATE, new GenerationFrame.AskWaiting(), TIMEOUT)
                     .onSuccess(answer -> {
                         askingWhy = false;
-                        if (answer instanceof Frame.Waiting(String reason) && !reason.equals(waitingReason)) {
+                        if (answer instanceof GenerationFrame.Waiting(String reason) && !reason.equals(waitingReason)) {
                             waitingReason = reason;
                             if (!reason.isEmpty()) {
                                 LOG.warn("{}", reason);
@@ -370,24 +376,24 @@ final class CoordinatorCall {
                 return;
             }
             switch (frame) {
-                case Frame.GenerationStarted start -> {
+                case GenerationFrame.GenerationStarted start -> {
                     started = started == null ? start : started;
                     request = sent;
                     refused = null;
                 }
-                case Frame.TokenContext next -> context = next;
-                case Frame.GeneratedToken piece ->
+                case GenerationFrame.TokenContext next -> context = next;
+                case GenerationFrame.GeneratedToken piece ->
                     feed(new Input.Token<>(
                             attempt,
                             index++,
                             new ChosenToken(piece.token(), piece.logProbability(), piece.top(), context.state()),
                             context.provenance(),
                             piece));
-                case Frame.Receipt(String json) -> receipt = json;
-                case Frame.GenerationDone _ -> feed(new Input.Ended<>(attempt, index, frame));
-                case Frame.Refused(ErrorCode code, String message)
+                case GenerationFrame.Receipt(String json) -> receipt = json;
+                case GenerationFrame.GenerationDone _ -> feed(new Input.Ended<>(attempt, index, frame));
+                case ConnectionFrame.Refused(ErrorCode code, String message)
                 when refused != null || code == ErrorCode.NOT_READY -> broken(code, message);
-                case Frame.Refused _ -> feed(new Input.Ended<>(attempt, -1, frame));
+                case ConnectionFrame.Refused _ -> feed(new Input.Ended<>(attempt, -1, frame));
                 default -> broken(ErrorCode.MALFORMED, "the coordinator answered with " + frame.type() + ".");
             }
         }

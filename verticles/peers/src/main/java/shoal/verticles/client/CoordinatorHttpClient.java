@@ -1,5 +1,7 @@
 package shoal.verticles.client;
 
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Timer;
@@ -50,20 +52,20 @@ public final class CoordinatorHttpClient {
         return ask(
                 peers,
                 coordinator,
-                new Frame.DoorAsk("GET", path, "", user, ByteBuffer.allocate(0)),
+                new ProxyFrame.DoorAsk("GET", path, "", user, ByteBuffer.allocate(0)),
                 timeout,
                 maxBytes);
     }
 
     public static Future<JsonNode> ask(
-            PeerNetwork peers, NodeId coordinator, Frame.DoorAsk ask, Duration timeout, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, ProxyFrame.DoorAsk ask, Duration timeout, int maxBytes) {
         Timer timer = peers.vertx().timer(timeout.toMillis());
         return ask(peers, coordinator, ask, timer, maxBytes).andThen(_ -> timer.cancel());
     }
 
     /** @param givenUp ends the request when it succeeds. Until then the request lasts as long as its connection. */
     public static Future<JsonNode> ask(
-            PeerNetwork peers, NodeId coordinator, Frame.DoorAsk ask, Future<Void> givenUp, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, ProxyFrame.DoorAsk ask, Future<Void> givenUp, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         peers.connect(coordinator)
@@ -76,10 +78,10 @@ public final class CoordinatorHttpClient {
                         told.tryComplete(body);
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof Frame.DoorBytes(ByteBuffer bytes)
+                        if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer bytes)
                                 && body.length() + bytes.remaining() <= maxBytes) {
                             body.appendBytes(Frame.copy(bytes));
-                        } else if (!(frame instanceof Frame.DoorHead)) {
+                        } else if (!(frame instanceof ProxyFrame.DoorHead)) {
                             told.tryFail("it answered " + frame.type());
                         }
                     });

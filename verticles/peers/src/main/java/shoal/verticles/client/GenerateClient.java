@@ -1,5 +1,11 @@
 package shoal.verticles.client;
 
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.StopReason;
+
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -7,7 +13,6 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.ClusterSecret;
@@ -40,11 +45,11 @@ public final class GenerateClient implements AutoCloseable {
      */
     public record Answer(
             List<Integer> promptTokens,
-            List<Frame.StageEntry> stages,
+            List<StageEntry> stages,
             List<Integer> tokens,
-            List<Frame.GeneratedToken> pieces,
+            List<GenerationFrame.GeneratedToken> pieces,
             String text,
-            Frame.StopReason stopped,
+            StopReason stopped,
             long firstTokenMicros,
             long totalMicros,
             @Nullable String receipt,
@@ -64,7 +69,7 @@ public final class GenerateClient implements AutoCloseable {
      * @param heard gets each piece of text as it comes, on another thread; what it throws withdraws the request, and is thrown here
      * @throws PeerRefusedException with the coordinator's reason
      */
-    public Answer generate(List<Endpoint> coordinators, Frame.Generate request, Consumer<String> heard) {
+    public Answer generate(List<Endpoint> coordinators, GenerationFrame.Generate request, Consumer<String> heard) {
         return generate(coordinators, request, null, heard);
     }
 
@@ -75,7 +80,7 @@ public final class GenerateClient implements AutoCloseable {
      */
     public Answer generate(
             List<Endpoint> coordinators,
-            Frame.Generate request,
+            GenerationFrame.Generate request,
             @Nullable SamplingValues chosen,
             Consumer<String> heard) {
         var asking = new CoordinatorCall(vertx, endpoint, request, chosen, (_, text) -> heard.accept(text));
@@ -102,7 +107,7 @@ public final class GenerateClient implements AutoCloseable {
     public static Future<Answer> generate(
             PeerNetwork peers,
             List<Endpoint> coordinators,
-            Frame.Generate request,
+            GenerationFrame.Generate request,
             SamplingValues chosen,
             Listener heard,
             Future<Void> withdrawn) {

@@ -1,5 +1,7 @@
 package shoal.verticles.client;
 
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.time.Duration;
@@ -26,7 +28,7 @@ public final class NodeAdminClient {
      * @param identity the node's own, where its store is at hand
      * @throws PeerRefusedException if it does not answer, or takes this from its owner alone
      */
-    public static Frame.Rested rest(
+    public static LivenessFrame.Rested rest(
             Environment environment,
             Endpoint node,
             boolean rest,
@@ -40,9 +42,9 @@ public final class NodeAdminClient {
                     identity,
                     QuicEndpoint.Settings.ofClient(environment.localSecret(), secret, software, null)));
             Frame answer = BlockingWait.await(
-                    endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new Frame.Rest(rest), TIMEOUT)));
+                    endpoint.connect(node).compose(peer -> peer.ask(StreamKind.WATCH, new LivenessFrame.Rest(rest), TIMEOUT)));
             BlockingWait.await(endpoint.close());
-            if (answer instanceof Frame.Rested rested) {
+            if (answer instanceof LivenessFrame.Rested rested) {
                 return rested;
             }
             throw new PeerRefusedException(ErrorCode.MALFORMED, node + " answered with " + answer.type() + ".");

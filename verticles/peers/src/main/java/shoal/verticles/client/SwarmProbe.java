@@ -1,5 +1,13 @@
 package shoal.verticles.client;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
+import shoal.codec.wire.PieceFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -141,14 +149,14 @@ public final class SwarmProbe implements AutoCloseable {
                 coordinators.add(contact);
             }
         }
-        var question = new Frame.AskPlan(sequences == null ? Frame.AskPlan.AS_CONFIGURED : sequences);
+        var question = new GenerationFrame.AskPlan(sequences == null ? GenerationFrame.AskPlan.AS_CONFIGURED : sequences);
         var plans = new ArrayList<String>();
         var refusals = new ArrayList<String>();
         for (Contact coordinator : coordinators) {
             try {
                 PeerConnection peer = BlockingWait.await(endpoint.connect(coordinator));
                 switch (BlockingWait.await(peer.ask(StreamKind.GENERATE, question, PLAN_TIMEOUT))) {
-                    case Frame.Plan(String json) -> plans.add(json);
+                    case GenerationFrame.Plan(String json) -> plans.add(json);
                     case Frame other -> refusals.add(peer + " answered with " + other.type() + ".");
                 }
             } catch (PeerRefusedException refused) {
@@ -189,8 +197,8 @@ public final class SwarmProbe implements AutoCloseable {
             Predicate<SignedRecord> wanted,
             Map<NodeId, Contact> found,
             List<Contact> waiting) {
-        Frame answer = BlockingWait.await(peer.ask(StreamKind.DHT, new Frame.FindProviders(key), ASK_TIMEOUT));
-        if (!(answer instanceof Frame.Providers(List<SignedRecord> records, List<Contact> closer))) {
+        Frame answer = BlockingWait.await(peer.ask(StreamKind.DHT, new DhtFrame.FindProviders(key), ASK_TIMEOUT));
+        if (!(answer instanceof DhtFrame.Providers(List<SignedRecord> records, List<Contact> closer))) {
             return;
         }
         long now = System.currentTimeMillis() / 1000;
@@ -236,8 +244,8 @@ public final class SwarmProbe implements AutoCloseable {
     public Copy copy(Contact seeder, Hash256 piecesRoot, RandomGenerator random) {
         PeerConnection peer = BlockingWait.await(endpoint.connect(seeder));
         Metainfo file = metainfo(peer, piecesRoot);
-        Frame holding = ask(peer, new Frame.Follow(piecesRoot), Frame.Holding.class);
-        BitSet has = bits(((Frame.Holding) holding).bitfield(), file.pieces().count());
+        Frame holding = ask(peer, new PieceFrame.Follow(piecesRoot), PieceFrame.Holding.class);
+        BitSet has = bits(((PieceFrame.Holding) holding).bitfield(), file.pieces().count());
         if (has.isEmpty()) {
             return new Copy(0, file.pieces().count(), -1);
         }
@@ -253,7 +261,7 @@ public final class SwarmProbe implements AutoCloseable {
     }
 
     private Metainfo metainfo(PeerConnection peer, Hash256 piecesRoot) {
-        var answer = (Frame.Metadata) ask(peer, new Frame.RequestMetadata(piecesRoot), Frame.Metadata.class);
+        var answer = (PieceFrame.Metadata) ask(peer, new PieceFrame.RequestMetadata(piecesRoot), PieceFrame.Metadata.class);
         Metainfo file = Metainfo.ofInfo(Frame.copy(answer.info()), Frame.copy(answer.pieceLayer()));
         if (!file.piecesRoot().equals(piecesRoot)) {
             throw new MalformedException(peer + " told of another file than " + piecesRoot.toShortHex());
@@ -267,10 +275,10 @@ public final class SwarmProbe implements AutoCloseable {
         long first = (long) piece * pieces.blocksPerPiece();
         int blocks = pieces.blockCountOf(piece);
         for (int done = 0; done < blocks; ) {
-            int count = Math.min(blocks - done, Frame.RequestPiece.MAX_BLOCKS);
+            int count = Math.min(blocks - done, PieceFrame.RequestPiece.MAX_BLOCKS);
             int offset = done * Pieces.BLOCK_SIZE;
             int wanted = Math.min(count * Pieces.BLOCK_SIZE, data.length - offset);
-            byte[] part = blocks(peer, new Frame.RequestPiece(file.piecesRoot(), first + done, count), wanted);
+            byte[] part = blocks(peer, new PieceFrame.RequestPiece(file.piecesRoot(), first + done, count), wanted);
             System.arraycopy(part, 0, data, offset, wanted);
             done += count;
         }
@@ -278,13 +286,13 @@ public final class SwarmProbe implements AutoCloseable {
     }
 
     /** Blocks may come in several frames, and out of order. */
-    private byte[] blocks(PeerConnection peer, Frame.RequestPiece request, int wanted) {
+    private byte[] blocks(PeerConnection peer, PieceFrame.RequestPiece request, int wanted) {
         Promise<byte[]> all = Promise.promise();
         byte[] data = new byte[wanted];
         int[] missing = {wanted};
         within(peer, all, request, frame -> {
             switch (frame) {
-                case Frame.PieceData part -> {
+                case PieceFrame.PieceData part -> {
                     int size = part.data().remaining();
                     long at = (part.firstBlock() - request.firstBlock()) * Pieces.BLOCK_SIZE;
                     if (at < 0 || at + size > wanted) {
@@ -297,7 +305,7 @@ public final class SwarmProbe implements AutoCloseable {
                         all.tryComplete(data);
                     }
                 }
-                case Frame.PieceRefused refused ->
+                case PieceFrame.PieceRefused refused ->
                     all.tryFail(new PeerRefusedException(refused.code(), peer + " sends no piece: " + refused.code()));
                 default -> {}
             }
@@ -323,7 +331,7 @@ public final class SwarmProbe implements AutoCloseable {
                 _ -> answer.tryFail(new PeerRefusedException(ErrorCode.LOST, peer + " does not answer")));
         peer.open(StreamKind.PIECES).onFailure(answer::tryFail).onSuccess(stream -> {
             stream.onFrame(frame -> {
-                if (frame instanceof Frame.Refused(ErrorCode code, String message)) {
+                if (frame instanceof ConnectionFrame.Refused(ErrorCode code, String message)) {
                     answer.tryFail(new PeerRefusedException(code, peer + ": " + message));
                 } else {
                     heard.accept(frame);

@@ -1,5 +1,6 @@
 package shoal.verticles.lan;
 
+
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -10,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import shoal.codec.wire.Frame.WakeOffer;
+import shoal.codec.wire.LivenessFrame.WakeOffer;
 
 /** Magic packets, which a sleeping machine's network card takes as the sign to wake it. */
 public final class WakeOnLan {

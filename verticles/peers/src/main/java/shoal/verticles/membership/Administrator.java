@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
@@ -21,7 +23,6 @@ import shoal.codec.member.Ledger;
 import shoal.codec.member.Member;
 import shoal.codec.member.NotAdmittedException;
 import shoal.codec.member.Roster;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.peer.PeerConnection;
 
@@ -112,7 +113,7 @@ public final class Administrator {
     }
 
     /** @throws NotAdmittedException with cause and remedy */
-    Frame.Admitted admit(Frame.Redeem wish, PeerConnection applicant) throws IOException {
+    MembershipFrame.Admitted admit(MembershipFrame.Redeem wish, PeerConnection applicant) throws IOException {
         synchronized (book.rosters) {
             boolean byActs = book.administration().hasActs();
             Hash256 ticket = Hash256.sha256(wish.ticket().duplicate());
@@ -137,7 +138,7 @@ public final class Administrator {
                         redeemed.ledger());
             }
             book.versions().note(applicant);
-            return new Frame.Admitted(redeemed.membership().sign(book.key()).toBytes(), book.news());
+            return new MembershipFrame.Admitted(redeemed.membership().sign(book.key()).toBytes(), book.news());
         }
     }
 

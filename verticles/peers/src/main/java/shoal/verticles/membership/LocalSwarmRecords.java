@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -25,7 +27,6 @@ import shoal.codec.member.SwarmRecords;
 import shoal.codec.models.ModelList;
 import shoal.codec.residency.Inventory;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.identity.Identity;
@@ -320,21 +321,21 @@ public final class LocalSwarmRecords {
                 ErrorCode.NOT_ALLOWED, "the membership is not of this swarm: it has another owner.");
     }
 
-    Frame.RosterNews news() {
+    MembershipFrame.RosterNews news() {
         return news(administration().records());
     }
 
     /** What this machine shows where its hello is refused. */
-    Frame.RosterNews credentials() {
+    MembershipFrame.RosterNews credentials() {
         return news(SwarmRecords.withoutRoster(administration().credentials(membership)));
     }
 
-    private Frame.RosterNews news(SwarmRecords records) {
-        return new Frame.RosterNews(records.toBytes(), clock.instant().getEpochSecond());
+    private MembershipFrame.RosterNews news(SwarmRecords records) {
+        return new MembershipFrame.RosterNews(records.toBytes(), clock.instant().getEpochSecond());
     }
 
     /** Takes up the roster of a guest or an inviter. @throws MalformedException if it is not of this swarm */
-    void consider(Frame.RosterNews news, ExchangePeer from) {
+    void consider(MembershipFrame.RosterNews news, ExchangePeer from) {
         hearTime(news.epochSeconds(), from);
         rosters.hear(RecordOfferCodec.join(Stream.of(news.signed())), from);
     }
@@ -350,7 +351,7 @@ public final class LocalSwarmRecords {
      * Answers a machine whose hello is refused. It may have been admitted by an administrator that this one has not heard of, which its
      * records prove. Or it has been removed, which it is shown; then nothing is taken from it.
      */
-    Optional<Frame.RosterNews> considerGuest(Frame.RosterNews news, NodeId guest) {
+    Optional<MembershipFrame.RosterNews> considerGuest(MembershipFrame.RosterNews news, NodeId guest) {
         SwarmRecords told = SwarmRecords.parse(news.signed());
         Administration both = administration().hear(told, guest, machine());
         if (both.hasActs() && both.roster().member(guest).isPresent()) {

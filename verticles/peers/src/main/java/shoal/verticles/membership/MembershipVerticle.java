@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.eventbus.ReplyException;
@@ -112,7 +114,7 @@ public final class MembershipVerticle extends VerticleBase {
             }
 
             @Override
-            public void order(FrameStream stream, Frame.Order order) {
+            public void order(FrameStream stream, MembershipFrame.Order order) {
                 answer(stream, order);
             }
         });
@@ -301,25 +303,25 @@ public final class MembershipVerticle extends VerticleBase {
 
     private void answer(FrameStream stream, Frame question) {
         PeerConnection peer = stream.peer();
-        Future<? extends Frame> answer = question instanceof Frame.Order order
+        Future<? extends Frame> answer = question instanceof MembershipFrame.Order order
                 ? Future.succeededFuture().compose(_ -> reply(peer, order))
                 : vertx.executeBlocking(() -> answerStranger(peer, question), false);
         answer.onSuccess(frame -> stream.send(frame).onSuccess(_ -> stream.end()))
                 .onFailure(failure -> stream.refuse(code(failure), String.valueOf(failure.getMessage())));
     }
 
-    private Future<Frame> reply(PeerConnection peer, Frame.Order order) {
+    private Future<Frame> reply(PeerConnection peer, MembershipFrame.Order order) {
         Future<?> reply = peer.id().equals(peers.nodeId()) ? obeyUser(order) : answerMember(peer, order);
         return reply.map(OrderCodec::frame);
     }
 
-    private Future<?> obeyUser(Frame.Order frame) {
+    private Future<?> obeyUser(MembershipFrame.Order frame) {
         return OrderCodec.readOrder(frame) instanceof Order<?> order
                 ? bus.give(order)
                 : Future.failedFuture("the running Shoal does not know this order. Run: shoal restart");
     }
 
-    private Future<?> answerMember(PeerConnection peer, Frame.Order frame) {
+    private Future<?> answerMember(PeerConnection peer, MembershipFrame.Order frame) {
         if (peer.right() == Right.GUEST) {
             throw notTaken(frame);
         }
@@ -342,7 +344,7 @@ public final class MembershipVerticle extends VerticleBase {
         };
     }
 
-    private Reply.Done letGo(PeerConnection peer, Frame.Order frame) throws IOException {
+    private Reply.Done letGo(PeerConnection peer, MembershipFrame.Order frame) throws IOException {
         if (!book.isAdministrator()) {
             throw notTaken(frame);
         }
@@ -352,25 +354,25 @@ public final class MembershipVerticle extends VerticleBase {
 
     private Frame answerStranger(PeerConnection peer, Frame question) throws IOException {
         switch (question) {
-            case Frame.Redeem wish
+            case MembershipFrame.Redeem wish
             when book.isAdministrator() -> {
                 return new Administrator(book).admit(wish, peer);
             }
-            case Frame.Records _
+            case MembershipFrame.Records _
             when peer.right() != Right.GUEST -> {
                 return exchange.answer(ExchangePeer.of(peer), RecordUpdate.of(question))
                         .toFrame();
             }
-            case Frame.RosterNews news
+            case MembershipFrame.RosterNews news
             when peer.right() != Right.GUEST -> {
                 book.consider(news, ExchangePeer.of(peer));
                 return book.news();
             }
 
-            case Frame.Redeem _ ->
+            case MembershipFrame.Redeem _ ->
                 throw new NotAdmittedException(
                         "the machine that made the invitation is no administrator any more. Ask for another.");
-            case Frame.RosterNews news -> {
+            case MembershipFrame.RosterNews news -> {
                 return book.considerGuest(news, peer.id())
                         .orElseThrow(() -> new NotAdmittedException("the roster is told to members alone."));
             }

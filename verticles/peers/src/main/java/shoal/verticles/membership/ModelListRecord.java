@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +23,6 @@ import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
@@ -76,7 +77,7 @@ public final class ModelListRecord extends ReplicatedRecord<ModelList> {
     }
 
     /** The weights of those that generate text. */
-    public List<Frame.FileEntry> generators() {
+    public List<FileEntry> generators() {
         return list().listed().stream()
                 .filter(entry -> entry.state() == ModelEntry.State.PULLED || entry.state() == ModelEntry.State.NAMED)
                 .flatMap(entry -> Stream.ofNullable(entry.files()))

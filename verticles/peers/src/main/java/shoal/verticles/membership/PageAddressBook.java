@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -11,7 +13,6 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.NodeId;
 import shoal.codec.base.Varint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.OrderCodec;
@@ -54,7 +55,7 @@ public final class PageAddressBook extends ReplicatedRecord<Map<NodeId, PageAddr
         for (int left = in.readCount("cards", 2, 1); left > 0; left--) {
             var machine = new NodeId(in.readHash("machine"));
             long number = in.readVarint("number", 0, Varint.MAX);
-            if (OrderCodec.readMemberOrder(new Frame.Order(in.readText("card", MAX_CARD_BYTES)))
+            if (OrderCodec.readMemberOrder(new MembershipFrame.Order(in.readText("card", MAX_CARD_BYTES)))
                             instanceof MemberOrder.Entrance card
                     && book.roster().member(machine).isPresent()) {
                 if (machine.equals(from.id())) {

@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -53,7 +55,7 @@ public final class RecordExchange {
     Future<Void> asGuest(PeerConnection peer) {
         return peer.ask(StreamKind.MEMBERS, book.credentials(), TIMEOUT)
                 .compose(answer -> context.executeBlocking(
-                        Executors.callable(() -> book.consider((Frame.RosterNews) answer, ExchangePeer.of(peer))),
+                        Executors.callable(() -> book.consider((MembershipFrame.RosterNews) answer, ExchangePeer.of(peer))),
                         false))
                 .mapEmpty();
     }

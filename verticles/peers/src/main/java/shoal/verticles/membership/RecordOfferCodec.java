@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +25,7 @@ final class RecordOfferCodec {
         var parts = new ArrayList<ByteBuffer>();
         var in = new ByteCursor(offer);
         while (in.remaining() > 0 && parts.size() < most) {
-            parts.add(ByteBuffer.wrap(in.readSizedBytes("part", Frame.RosterNews.MAX_BYTES)));
+            parts.add(ByteBuffer.wrap(in.readSizedBytes("part", MembershipFrame.RosterNews.MAX_BYTES)));
         }
         in.expectEnd("offer");
         return parts;

@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
@@ -29,23 +31,23 @@ record RecordUpdate(long epochSeconds, Map<String, Told> records) {
     Frame toFrame() {
         var out = new ByteWriter().putVarint(epochSeconds).putVarint(records.size());
         records.forEach((name, each) -> out.putText(name).putHash(each.digest).putSizedBytes(Frame.copy(each.offer)));
-        return new Frame.Records(ByteBuffer.wrap(out.toBytes()));
+        return new MembershipFrame.Records(ByteBuffer.wrap(out.toBytes()));
     }
 
     /** @throws MalformedException if it is none */
     static RecordUpdate of(Frame frame) {
-        if (!(frame instanceof Frame.Records(ByteBuffer message))) {
+        if (!(frame instanceof MembershipFrame.Records(ByteBuffer message))) {
             throw new MalformedException("frame " + frame.type() + " tells no records");
         }
         var in = new ByteCursor(message);
-        long seconds = in.readVarint("time", 0, Frame.RosterNews.MAX_SECONDS);
+        long seconds = in.readVarint("time", 0, MembershipFrame.RosterNews.MAX_SECONDS);
         var records = new HashMap<String, Told>();
         for (int left = in.readCount("records", MAX_RECORDS, 1); left > 0; left--) {
             records.put(
                     in.readText("name", MAX_NAME_BYTES),
                     new Told(
                             in.readHash("digest"),
-                            ByteBuffer.wrap(in.readSizedBytes("offer", Frame.Records.MAX_BYTES))));
+                            ByteBuffer.wrap(in.readSizedBytes("offer", MembershipFrame.Records.MAX_BYTES))));
         }
         return new RecordUpdate(seconds, records);
     }

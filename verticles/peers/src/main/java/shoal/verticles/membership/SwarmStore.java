@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -157,7 +159,7 @@ public record SwarmStore(Path path) {
      *
      * @throws MalformedException unless the answer admits this machine
      */
-    public LocalSwarmRecords admitted(NodeId inviter, Frame.Admitted answer) throws IOException {
+    public LocalSwarmRecords admitted(NodeId inviter, MembershipFrame.Admitted answer) throws IOException {
         migrate();
         SwarmRecords told = SwarmRecords.parse(answer.roster().signed());
         NodeId owner = told.roster().signer();

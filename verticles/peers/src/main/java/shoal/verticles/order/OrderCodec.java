@@ -1,5 +1,7 @@
 package shoal.verticles.order;
 
+import shoal.codec.wire.MembershipFrame;
+
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.Nulls;
 import java.lang.reflect.ParameterizedType;
@@ -45,17 +47,17 @@ public final class OrderCodec {
                 : JSON.valueToTree(message);
     }
 
-    public static Frame.Order frame(Object message) {
-        return new Frame.Order(json(message).toString());
+    public static MembershipFrame.Order frame(Object message) {
+        return new MembershipFrame.Order(json(message).toString());
     }
 
     /** Returns null for an unknown order. */
-    public static @Nullable Order<?> readOrder(Frame.Order frame) {
+    public static @Nullable Order<?> readOrder(MembershipFrame.Order frame) {
         return readOneOf(Order.class, frame);
     }
 
     /** Returns null for an order that no member may give. */
-    public static @Nullable MemberOrder<?> readMemberOrder(Frame.Order frame) {
+    public static @Nullable MemberOrder<?> readMemberOrder(MembershipFrame.Order frame) {
         return readOneOf(MemberOrder.class, frame);
     }
 
@@ -76,7 +78,7 @@ public final class OrderCodec {
         return (Class<R>) ((ParameterizedType) order.getGenericInterfaces()[0]).getActualTypeArguments()[0];
     }
 
-    private static <T> @Nullable T readOneOf(Class<T> family, Frame.Order frame) {
+    private static <T> @Nullable T readOneOf(Class<T> family, MembershipFrame.Order frame) {
         String name = read(JsonNode.class, frame).path("order").asString("");
         for (Class<?> each : family.getPermittedSubclasses()) {
             if (nameOf(each).equals(name)) {
@@ -93,7 +95,7 @@ public final class OrderCodec {
 
     private static <T> T read(Class<T> type, Frame frame) {
         try {
-            if (frame instanceof Frame.Order(String json) && JSON.readValue(json, type) instanceof T message) {
+            if (frame instanceof MembershipFrame.Order(String json) && JSON.readValue(json, type) instanceof T message) {
                 return message;
             }
             throw new MalformedException("an order was answered with no JSON object");

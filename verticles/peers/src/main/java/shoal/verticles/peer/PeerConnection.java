@@ -1,5 +1,7 @@
 package shoal.verticles.peer;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -80,7 +82,7 @@ public interface PeerConnection {
     Contact contact();
 
     /** What the peer said in answer to our hello; null on a connection that the peer made. */
-    Frame.@Nullable Welcome welcome();
+    ConnectionFrame.@Nullable Welcome welcome();
 
     boolean isOpen();
 

@@ -1,5 +1,7 @@
 package shoal.verticles.peer;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.util.List;
@@ -112,7 +114,7 @@ public interface PeerNetwork {
         void met(PeerConnection machine);
 
         /** One of the orders that an upgrade needs. */
-        void order(FrameStream stream, Frame.Order order);
+        void order(FrameStream stream, MembershipFrame.Order order);
     }
 
     /** Sets the one listener, which is called on the current context. */

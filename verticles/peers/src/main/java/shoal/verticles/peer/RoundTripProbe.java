@@ -1,5 +1,7 @@
 package shoal.verticles.peer;
 
+import shoal.codec.wire.DhtFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -9,7 +11,6 @@ import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 
 /** Measures how long packets take to peers and back: the best of a few questions that need no work. */
@@ -52,7 +53,7 @@ public final class RoundTripProbe {
             return Future.succeededFuture();
         }
         long asked = System.nanoTime();
-        return peer.ask(StreamKind.DHT, new Frame.Ping(), TIMEOUT).compose(_ -> {
+        return peer.ask(StreamKind.DHT, new DhtFrame.Ping(), TIMEOUT).compose(_ -> {
             best.merge(peer.id(), System.nanoTime() - asked, Math::min);
             return ping(peer, best, tries - 1);
         });

@@ -1,10 +1,11 @@
 package shoal.verticles.peer;
 
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 
 /** Tells a coordinator that a request needs its nodes, so that it wakes those that sleep. */
@@ -26,13 +27,13 @@ public final class WakeRequest {
                     Promise<Boolean> done = Promise.promise();
                     stream.onClose(() -> done.tryComplete(false));
                     stream.onFrame(frame -> {
-                        if (frame instanceof Frame.WakingNodes(String reason)) {
+                        if (frame instanceof LivenessFrame.WakingNodes(String reason)) {
                             waits.accept(reason);
                         } else {
-                            done.tryComplete(frame instanceof Frame.WakeDone(boolean isReady) && isReady);
+                            done.tryComplete(frame instanceof LivenessFrame.WakeDone(boolean isReady) && isReady);
                         }
                     });
-                    stream.send(new Frame.NeedNodes()).onSuccess(_ -> stream.end());
+                    stream.send(new LivenessFrame.NeedNodes()).onSuccess(_ -> stream.end());
                     return done.future()
                             .timeout(LIMIT_SECONDS, TimeUnit.SECONDS)
                             .onFailure(_ -> stream.reset());

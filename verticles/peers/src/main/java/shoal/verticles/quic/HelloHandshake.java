@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
@@ -108,7 +112,7 @@ final class HelloHandshake {
                     });
                     ClusterSecret secret = gate.secretFor(remote);
                     Hash256 proof = secret == null ? Hash256.ZERO : secret.proof(endpoint.nodeId(), id);
-                    var hello = new Frame.Hello(
+                    var hello = new ConnectionFrame.Hello(
                             settings.software(),
                             role(connection),
                             settings.cluster(),
@@ -129,13 +133,13 @@ final class HelloHandshake {
             Frame frame,
             Promise<QuicPeer> connected) {
         switch (frame) {
-            case Frame.Ping() -> {} // The transport has already noted that the peer is alive.
-            case Frame.PathOffer _, Frame.PunchAt _ -> {
+            case DhtFrame.Ping() -> {} // The transport has already noted that the peer is alive.
+            case ConnectionFrame.PathOffer _, ConnectionFrame.PunchAt _ -> {
                 if (connected.future().succeeded()) {
                     connected.future().result().heard(frame);
                 }
             }
-            case Frame.Welcome welcome -> {
+            case ConnectionFrame.Welcome welcome -> {
                 if (connected.future().isComplete()) { // A peer is admitted only once.
                     throw new MalformedException("a welcome without a hello");
                 }
@@ -172,7 +176,7 @@ final class HelloHandshake {
                 endpoint.established(peer);
                 connected.tryComplete(peer);
             }
-            case Frame.Refused(ErrorCode code, String message) -> {
+            case ConnectionFrame.Refused(ErrorCode code, String message) -> {
                 connected.tryFail(new PeerRefusedException(code, target + ": " + message));
                 connection.close();
             }
@@ -197,7 +201,7 @@ final class HelloHandshake {
                 () -> decoder.feed(ByteBuffer.wrap(bytes.getBytes()), frame -> {
                     if (holder[0] != null) {
                         holder[0].heard(frame);
-                    } else if (frame instanceof Frame.Hello hello && !hasGreeted.getAndSet(true)) {
+                    } else if (frame instanceof ConnectionFrame.Hello hello && !hasGreeted.getAndSet(true)) {
                         QuicPeer peer = admit(connection, id, hello);
                         Runnable answer = () -> holder[0] = welcome(peer, stream);
                         Future<?> bus = needsBus(peer) ? endpoint.openBus() : Future.succeededFuture();
@@ -232,7 +236,7 @@ final class HelloHandshake {
     }
 
     /** @throws PeerRefusedException whose message names this side's software or cluster only to a peer that the gate lets in */
-    private QuicPeer admit(QuicConnection connection, NodeId id, Frame.Hello hello) {
+    private QuicPeer admit(QuicConnection connection, NodeId id, ConnectionFrame.Hello hello) {
         boolean guest = hello.introduction().isGuest();
         Endpoint remote = remote(connection);
         var said = new QuicPeer.Said(
@@ -278,9 +282,9 @@ final class HelloHandshake {
         QuicConnection connection = peer.connection();
         endpoint.makeRoom(connection, peer.right());
         Endpoint remote = remote(connection);
-        Frame.Welcome welcome = peer.isGuest() && !peer.isTrusted()
+        ConnectionFrame.Welcome welcome = peer.isGuest() && !peer.isTrusted()
                 ? welcomeForStranger(remote)
-                : new Frame.Welcome(
+                : new ConnectionFrame.Welcome(
                         settings.software(),
                         role(connection),
                         settings.cluster(),
@@ -296,11 +300,11 @@ final class HelloHandshake {
     }
 
     /** It names the guest's own address and the streams that a guest may open, and nothing of this machine or its swarm. */
-    private Frame.Welcome welcomeForStranger(Endpoint remote) {
+    private ConnectionFrame.Welcome welcomeForStranger(Endpoint remote) {
         Set<StreamKind> kinds = endpoint.takenKinds().stream()
                 .filter(kind -> Right.toOpen(kind) == Right.GUEST)
                 .collect(Collectors.toSet());
-        return new Frame.Welcome(
+        return new ConnectionFrame.Welcome(
                 "",
                 role(),
                 "",
@@ -352,7 +356,7 @@ final class HelloHandshake {
         endpoint.strangerLog().refused(observed(remote(connection)), StrangerLog.Cause.of(code), message);
         stream.handler(_ -> {});
         stream.write(Buffer.buffer(
-                FrameEncoder.toBytes(new Frame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)))));
+                FrameEncoder.toBytes(new ConnectionFrame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)))));
         stream.end();
         endpoint.strangers().refused(connection, FAREWELL);
     }

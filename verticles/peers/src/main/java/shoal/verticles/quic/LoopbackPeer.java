@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxInternal;
@@ -82,7 +84,7 @@ record LoopbackPeer(QuicEndpoint endpoint, HelloHandshake greeting, StreamAccept
     }
 
     @Override
-    public Frame.@Nullable Welcome welcome() {
+    public ConnectionFrame.@Nullable Welcome welcome() {
         return null;
     }
 

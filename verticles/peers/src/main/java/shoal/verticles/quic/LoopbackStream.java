@@ -1,5 +1,11 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -156,12 +162,12 @@ final class LoopbackStream implements FrameStream {
 
     private boolean passesAsItIs(Frame frame) {
         return kind == StreamKind.STAGE
-                ? frame instanceof Frame.TokenBatch || frame instanceof Frame.TokensSampled
+                ? frame instanceof BatchFrame.TokenBatch || frame instanceof BatchFrame.TokensSampled
                 : kind == StreamKind.WATCH
-                        && (frame instanceof Frame.Beat
-                                || frame instanceof Frame.BeatBack
-                                || frame instanceof Frame.AskLease
-                                || frame instanceof Frame.Lease);
+                        && (frame instanceof LivenessFrame.Beat
+                                || frame instanceof LivenessFrame.BeatBack
+                                || frame instanceof LivenessFrame.AskLease
+                                || frame instanceof LivenessFrame.Lease);
     }
 
     @Override
@@ -204,7 +210,7 @@ final class LoopbackStream implements FrameStream {
 
     @Override
     public void refuse(ErrorCode code, String message) {
-        send(new Frame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)));
+        send(new ConnectionFrame.Refused(code, Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS)));
         end();
     }
 

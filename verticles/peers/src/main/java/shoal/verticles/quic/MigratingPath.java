@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -73,8 +77,8 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
     private @Nullable PathChoice choice;
     private @Nullable DatagramMac ownSeal;
     private @Nullable DatagramMac peerSeal;
-    private Frame.@Nullable PathOffer offered;
-    private Frame.@Nullable PathOffer peersOffer;
+    private ConnectionFrame.@Nullable PathOffer offered;
+    private ConnectionFrame.@Nullable PathOffer peersOffer;
     private List<Endpoint> peersOwn = List.of();
     private Runnable onUnknown = () -> {};
     private byte @Nullable [] firstHalf;
@@ -302,8 +306,8 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
             return;
         }
         var offer = peer.isGuest()
-                ? new Frame.PathOffer(key, routing.salt(), List.of(), List.of())
-                : new Frame.PathOffer(key, routing.salt(), routing.ownAddresses(), routing.outerAddresses());
+                ? new ConnectionFrame.PathOffer(key, routing.salt(), List.of(), List.of())
+                : new ConnectionFrame.PathOffer(key, routing.salt(), routing.ownAddresses(), routing.outerAddresses());
         if (!offer.equals(offered)) {
             offered = offer;
             peer.say(offer);
@@ -313,9 +317,9 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
 
     /** Takes what the peer says on the stream of the hello. */
     void heard(Frame frame) {
-        if (frame instanceof Frame.PunchAt(long nanos)) {
+        if (frame instanceof ConnectionFrame.PunchAt(long nanos)) {
             feed(new PathChoice.Input.PunchAt(nanos));
-        } else if (frame instanceof Frame.PathOffer offer && peer != null && !closed) {
+        } else if (frame instanceof ConnectionFrame.PathOffer offer && peer != null && !closed) {
             if (driver == null) {
                 peerSeal = new DatagramMac(offer.key());
                 peerMark = Mark.of(peer.id(), offer.salt());
@@ -331,7 +335,7 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
 
     /** Which of the peer's addresses can be probed also depends on this side's. */
     private void takeOffer() {
-        if (peer != null && peersOffer instanceof Frame.PathOffer offer) {
+        if (peer != null && peersOffer instanceof ConnectionFrame.PathOffer offer) {
             peersOwn = peer.isGuest() ? List.of() : routing.probeable(offer.own());
             feed(new PathChoice.Input.Offered(peersOwn, peer.isGuest() ? List.of() : routing.probeable(offer.outer())));
         }
@@ -362,7 +366,7 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
                 }
                 sendProbe(PROBE, probe.route(), probe.nonce(), probe.large());
             }
-            case PathChoice.Effect.AskToPunch(long peerNanos) -> say(new Frame.PunchAt(peerNanos));
+            case PathChoice.Effect.AskToPunch(long peerNanos) -> say(new ConnectionFrame.PunchAt(peerNanos));
             case PathChoice.Effect.Prime(Endpoint address) -> {
                 var to = new Route.Direct(address);
                 underlay.sendPastTheRouter(begin(to, 0), Objects.requireNonNull(addressOf(to)));
@@ -375,7 +379,7 @@ final class MigratingPath implements UdpPacketRouter.Carrier {
                 follow();
                 if (changes) {
                     LOG.debug("the way to {}: {}", peer, way.why());
-                    say(new Frame.Ping()); // its acknowledgement shows QUIC at once what the old route has lost
+                    say(new DhtFrame.Ping()); // its acknowledgement shows QUIC at once what the old route has lost
                 }
             }
         }

@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicConnectionPathStats;
 import io.vertx.core.Future;
@@ -14,7 +18,6 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.AddressScopes;
 import shoal.verticles.peer.PeerRefusedException;
@@ -110,23 +113,23 @@ final class NatProbeClient {
                 boolean knocked;
             };
             stream.onFrame(frame -> {
-                if (frame instanceof Frame.RelayChecking(int port) && !state.begun) {
+                if (frame instanceof ConnectionFrame.RelayChecking(int port) && !state.begun) {
                     state.begun = true;
                     routing.after(knock ? KNOCK_MILLIS : 1, () -> {
                         state.knocked = knocks.contains(nonce);
                         send(nonce, new InetSocketAddress(at.getAddress(), port), bounded);
                     });
-                } else if (frame instanceof Frame.RelayChecked(Endpoint observed)) {
+                } else if (frame instanceof ConnectionFrame.RelayChecked(Endpoint observed)) {
                     seen.tryComplete(new Seen(observed, state.knocked));
                 } else {
                     seen.tryFail(
-                            frame instanceof Frame.Refused(ErrorCode code, String message)
+                            frame instanceof ConnectionFrame.Refused(ErrorCode code, String message)
                                     ? new PeerRefusedException(code, relay + ": " + message)
                                     : new PeerRefusedException(
                                             ErrorCode.MALFORMED, relay + " answered with " + frame.type() + "."));
                 }
             });
-            stream.send(new Frame.RelayCheck(nonce, knock));
+            stream.send(new ConnectionFrame.RelayCheck(nonce, knock));
             return bounded.andThen(_ -> stream.reset());
         });
     }
@@ -140,7 +143,7 @@ final class NatProbeClient {
 
     private Future<Void> discoverMtu(QuicPeer peer, int pings) {
         Promise<Void> done = Promise.promise();
-        peer.say(new Frame.Ping());
+        peer.say(new DhtFrame.Ping());
         routing.after(PACE_MILLIS, () -> {
             var channel = (QuicChannel) ((QuicConnectionInternal) peer.connection())
                     .channelHandlerContext()

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.vertx.core.buffer.Buffer;
@@ -12,7 +14,6 @@ import java.util.List;
 import java.util.Set;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 
 /**
@@ -56,7 +57,7 @@ final class NatProbeServer {
         socket.handler(packet -> {
             if (packet.data().equals(bytes)) {
                 socket.handler(_ -> {});
-                stream.send(new Frame.RelayChecked(new Endpoint(
+                stream.send(new ConnectionFrame.RelayChecked(new Endpoint(
                         packet.sender().hostAddress(), packet.sender().port())));
             }
         });
@@ -75,7 +76,7 @@ final class NatProbeServer {
                                 asker.getPort(),
                                 Ip.endpoint(asker).host());
                     }
-                    stream.send(new Frame.RelayChecking(socket.localAddress().port()));
+                    stream.send(new ConnectionFrame.RelayChecking(socket.localAddress().port()));
                 });
     }
 

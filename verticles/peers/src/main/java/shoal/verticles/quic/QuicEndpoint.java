@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import static io.vertx.core.net.QuicCongestionControlAlgorithm.BBR;
 
 import io.netty.channel.Channel;
@@ -259,7 +263,7 @@ public final class QuicEndpoint implements PeerNetwork {
             // Any packet from the peer does what a ping would. A connection without streams gets every second one.
             long dueNanos = timeout.ping().toNanos() * (peer.openStreams() > 0 ? 3 : 6) / 4;
             if (!(peer.link() instanceof MigratingPath link) || link.silenceNanos() > dueNanos) {
-                peer.say(new Frame.Ping());
+                peer.say(new DhtFrame.Ping());
             }
         }
         routing.lookForCables();
@@ -268,7 +272,7 @@ public final class QuicEndpoint implements PeerNetwork {
 
     /** A plain connection follows a new address of this side only after a packet has come from there. */
     void pingNow() {
-        inUse().forEach(peer -> peer.say(new Frame.Ping()));
+        inUse().forEach(peer -> peer.say(new DhtFrame.Ping()));
     }
 
     /** The connections that are kept alive. The others end at the idle timeout, unless the peer keeps them. */
@@ -520,7 +524,7 @@ public final class QuicEndpoint implements PeerNetwork {
         return busOpener.get();
     }
 
-    /** What {@link Frame.Welcome} says of the event bus. */
+    /** What {@link ConnectionFrame.Welcome} says of the event bus. */
     public void tellBusMembers(Supplier<List<Endpoint>> members) {
         busMembers = members;
     }
@@ -797,14 +801,14 @@ public final class QuicEndpoint implements PeerNetwork {
         stream.resume();
     }
 
-    private Frame.@Nullable Refused refusalOf(QuicPeer peer, StreamKind kind) {
+    private ConnectionFrame.@Nullable Refused refusalOf(QuicPeer peer, StreamKind kind) {
         if (!acceptors.kinds().contains(kind)) {
-            return new Frame.Refused(
+            return new ConnectionFrame.Refused(
                     ErrorCode.UNSUPPORTED, "a " + settings.role().text() + " takes no streams of kind " + kind);
         }
         return peer.right().includes(Right.toOpen(kind))
                 ? null
-                : new Frame.Refused(
+                : new ConnectionFrame.Refused(
                         ErrorCode.NOT_ALLOWED,
                         "this needs the right '" + Right.toOpen(kind).text() + "', and this machine has '"
                                 + peer.right().text() + "'. Ask the swarm's owner for another invitation.");
@@ -813,8 +817,8 @@ public final class QuicEndpoint implements PeerNetwork {
     private void handOver(QuicPeer peer, StreamKind kind, QuicStream stream, Buffer rest) {
         StreamAcceptors.Acceptor acceptor =
                 peer.isOfOtherVersion() ? upgrades.acceptor(peer, kind) : acceptors.sole(kind);
-        Frame.Refused refusal = peer.isOfOtherVersion() && acceptor == null
-                ? new Frame.Refused(ErrorCode.VERSION, upgrades.sentence(peer))
+        ConnectionFrame.Refused refusal = peer.isOfOtherVersion() && acceptor == null
+                ? new ConnectionFrame.Refused(ErrorCode.VERSION, upgrades.sentence(peer))
                 : refusalOf(peer, kind);
         if (refusal != null) {
             stream.write(Buffer.buffer(FrameEncoder.toBytes(refusal)));

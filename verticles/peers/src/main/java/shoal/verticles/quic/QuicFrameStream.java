@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.buffer.Unpooled;
@@ -223,7 +225,7 @@ final class QuicFrameStream implements FrameStream {
     @Override
     public void refuse(ErrorCode code, String message) {
         String bounded = Bounds.abridge(message, Frame.MAX_MESSAGE_CHARACTERS);
-        send(new Frame.Refused(code, bounded)).onComplete(_ -> end());
+        send(new ConnectionFrame.Refused(code, bounded)).onComplete(_ -> end());
     }
 
     @Override

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.internal.VertxInternal;
@@ -45,7 +47,7 @@ final class QuicPeer implements PeerConnection {
     private final boolean tunnelled;
     private volatile PeerAccessGate.Pass pass;
     private volatile boolean open = true;
-    private volatile Frame.@Nullable Welcome welcome;
+    private volatile ConnectionFrame.@Nullable Welcome welcome;
     private final AtomicInteger openStreams = new AtomicInteger();
     private volatile long usedNanos = System.nanoTime();
     private @Nullable QuicStream control;
@@ -192,12 +194,12 @@ final class QuicPeer implements PeerConnection {
         return new Contact(id, said.endpoints());
     }
 
-    void welcome(Frame.Welcome said) {
+    void welcome(ConnectionFrame.Welcome said) {
         welcome = said;
     }
 
     @Override
-    public Frame.@Nullable Welcome welcome() {
+    public ConnectionFrame.@Nullable Welcome welcome() {
         return welcome;
     }
 

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPromise;
 import java.net.InetSocketAddress;
@@ -17,7 +19,6 @@ import shoal.codec.relay.Mark;
 import shoal.codec.relay.RelayBudget;
 import shoal.codec.relay.Route;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.FrameStream;
@@ -81,9 +82,9 @@ final class RelayServer implements RelayHandle {
                 stream.refuse(
                         ErrorCode.NOT_ALLOWED,
                         "it relays only for its own cluster. Name another relay, or start it with relay.open=true.");
-            } else if (frame instanceof Frame.RelayRegister(Hash256 salt)) {
+            } else if (frame instanceof ConnectionFrame.RelayRegister(Hash256 salt)) {
                 register(stream, salt);
-            } else if (frame instanceof Frame.RelayCheck(long nonce, boolean knock)) {
+            } else if (frame instanceof ConnectionFrame.RelayCheck(long nonce, boolean knock)) {
                 checks.answer(stream, nonce, knock);
             } else {
                 stream.refuse(ErrorCode.UNSUPPORTED, "a relay takes no " + frame.type());
@@ -114,7 +115,7 @@ final class RelayServer implements RelayHandle {
             tickets.remove(entry.ticket);
             marks.computeIfPresent(entry.mark, (_, same) -> same.remove(entry) && same.isEmpty() ? null : same);
         });
-        stream.send(new Frame.RelayRegistered(entry.ticket, key));
+        stream.send(new ConnectionFrame.RelayRegistered(entry.ticket, key));
         LOG.debug("relaying for {}", stream.peer());
     }
 

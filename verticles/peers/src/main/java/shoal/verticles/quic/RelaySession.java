@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPromise;
 import io.vertx.core.Future;
@@ -47,7 +49,7 @@ final class RelaySession implements RelayHandle {
         this.route = route;
         this.peer = peer;
         this.address = address;
-        Frame.Welcome welcome = peer.welcome();
+        ConnectionFrame.Welcome welcome = peer.welcome();
         observed = welcome == null ? name : welcome.observed();
     }
 
@@ -61,7 +63,7 @@ final class RelaySession implements RelayHandle {
             stream.onEnd(this::close);
             stream.onClose(this::close);
             stream.onFrame(this::heard);
-            stream.send(new Frame.RelayRegister(routing.salt()));
+            stream.send(new ConnectionFrame.RelayRegister(routing.salt()));
         });
         routing.tunnels().onClose(address, this::close);
         repeatFirstBind(FIRST_BINDS);
@@ -80,13 +82,13 @@ final class RelaySession implements RelayHandle {
     }
 
     private void heard(Frame frame) {
-        if (frame instanceof Frame.RelayRegistered(long given, Hash256 key)
+        if (frame instanceof ConnectionFrame.RelayRegistered(long given, Hash256 key)
                 && seal == null
                 && routing.relays().hold(given, this)) {
             ticket = given;
             seal = new DatagramMac(key);
             bind();
-        } else if (frame instanceof Frame.Refused(ErrorCode code, String message)) {
+        } else if (frame instanceof ConnectionFrame.Refused(ErrorCode code, String message)) {
             fail(code, ": " + message);
         } else {
             fail(ErrorCode.MALFORMED, " answered a registration with " + frame.type() + ". Name another relay.");

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.internal.VertxInternal;
@@ -26,7 +28,7 @@ final class RequestReply {
             });
             stream.onFrame(frame -> {
                 vertx.cancelTimer(timer);
-                if (frame instanceof Frame.Refused(ErrorCode code, String message)) {
+                if (frame instanceof ConnectionFrame.Refused(ErrorCode code, String message)) {
                     answer.tryFail(new PeerRefusedException(code, peer + ": " + message));
                 } else {
                     answer.tryComplete(frame);

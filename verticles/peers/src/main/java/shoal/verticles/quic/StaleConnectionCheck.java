@@ -1,12 +1,13 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.DhtFrame;
+
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicConnectionStats;
 import io.vertx.core.Future;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.PromiseInternal;
 import io.vertx.core.internal.net.QuicConnectionInternal;
-import shoal.codec.wire.Frame;
 
 /**
  * Finds out whether a peer's earlier connection is dead, once that peer has made a later one. A machine that has crashed and started again
@@ -44,8 +45,8 @@ record StaleConnectionCheck(ContextInternal loop, QuicPeer earlier, QuicPeer lat
     /** Completes after a round, with whether a packet has come on the later connection. */
     private Future<Boolean> pingBoth() {
         return received(later).compose(before -> {
-            earlier.say(new Frame.Ping());
-            later.say(new Frame.Ping());
+            earlier.say(new DhtFrame.Ping());
+            later.say(new DhtFrame.Ping());
             return loop.owner()
                     .timer(ROUND_MILLIS)
                     .compose(_ -> received(later))

@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.DhtFrame;
+
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.util.HashMap;
@@ -103,7 +107,7 @@ final class UpgradeChannel {
                 owner,
                 null,
                 stream -> stream.onFrame(frame -> {
-                    if (frame instanceof Frame.Order order && carries(order)) {
+                    if (frame instanceof MembershipFrame.Order order && carries(order)) {
                         told.order(stream, order);
                     } else if (ownAnswer(peer, frame) instanceof Frame answer) {
                         stream.send(answer).onSuccess(_ -> stream.end());
@@ -116,9 +120,9 @@ final class UpgradeChannel {
     /** By these the other machine knows that this one is on, so that it replaces none of its copies, and shows the sentence in its status. */
     private @Nullable Frame ownAnswer(QuicPeer peer, Frame question) {
         if (orderIn(question).equals("warnings")) {
-            return new Frame.Order(JsonMapper.shared().writeValueAsString(Map.of("texts", List.of(sentence(peer)))));
+            return new MembershipFrame.Order(JsonMapper.shared().writeValueAsString(Map.of("texts", List.of(sentence(peer)))));
         }
-        return question instanceof Frame.Ping ? new Frame.Pong() : null;
+        return question instanceof DhtFrame.Ping ? new DhtFrame.Pong() : null;
     }
 
     static boolean carries(Frame frame) {
@@ -127,7 +131,7 @@ final class UpgradeChannel {
 
     private static String orderIn(Frame frame) {
         try {
-            return frame instanceof Frame.Order(String json)
+            return frame instanceof MembershipFrame.Order(String json)
                     ? JsonMapper.shared().readTree(json).path("order").asString("")
                     : "";
         } catch (JacksonException damaged) {

@@ -1,5 +1,7 @@
 package shoal.verticles.wake;
 
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -17,7 +19,6 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.wake.Waking;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -45,8 +46,8 @@ public final class Sleepers extends VerticleBase {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final String cluster;
-    private final Function<Frame.WakeOffer, Future<Boolean>> sendHere;
-    private final LinkedHashMap<NodeId, Frame.WakeOffer> offers = new LinkedHashMap<>();
+    private final Function<LivenessFrame.WakeOffer, Future<Boolean>> sendHere;
+    private final LinkedHashMap<NodeId, LivenessFrame.WakeOffer> offers = new LinkedHashMap<>();
     private final List<Held> held = new ArrayList<>();
     private boolean wasSent;
     private final Waking waking = new Waking();
@@ -69,7 +70,7 @@ public final class Sleepers extends VerticleBase {
     }
 
     @SuppressWarnings("NullAway.Init") // the driver needs the verticle's context
-    Sleepers(PeerNetwork peers, CommandBus bus, String cluster, Function<Frame.WakeOffer, Future<Boolean>> sendHere) {
+    Sleepers(PeerNetwork peers, CommandBus bus, String cluster, Function<LivenessFrame.WakeOffer, Future<Boolean>> sendHere) {
         this.peers = peers;
         this.bus = bus;
         this.cluster = cluster;
@@ -171,8 +172,8 @@ public final class Sleepers extends VerticleBase {
         if (!peer.is(Role.NODE) || !isOurs(peer)) {
             return Future.succeededFuture();
         }
-        return peer.ask(StreamKind.WAKE, new Frame.AskWakeOffer(), timeout).onSuccess(answer -> {
-            if (!(answer instanceof Frame.WakeOffer offer)) {
+        return peer.ask(StreamKind.WAKE, new LivenessFrame.AskWakeOffer(), timeout).onSuccess(answer -> {
+            if (!(answer instanceof LivenessFrame.WakeOffer offer)) {
                 offers.remove(peer.id());
             } else if (!offer.equals(offers.putLast(peer.id(), offer))) {
                 LOG.info("node {} may sleep; a request will wake it", peer.id().toShortHex());
@@ -219,7 +220,7 @@ public final class Sleepers extends VerticleBase {
 
     /** All are asked, because two homes often use the same private subnet and only one of them is the sleeper's. */
     private void call(NodeId node) {
-        Frame.WakeOffer offer = offers.get(node);
+        LivenessFrame.WakeOffer offer = offers.get(node);
         if (offer == null) {
             return;
         }
@@ -228,8 +229,8 @@ public final class Sleepers extends VerticleBase {
                 .onSuccess(all -> all.stream()
                         .filter(peer -> isOurs(peer) && !peer.id().equals(node))
                         .limit(MAX_NEIGHBOURS_ASKED)
-                        .forEach(peer -> note(peer.ask(StreamKind.WAKE, new Frame.WakeNeighbour(offer), SILENCE)
-                                .map(new Frame.WakeDone(true)::equals))));
+                        .forEach(peer -> note(peer.ask(StreamKind.WAKE, new LivenessFrame.WakeNeighbour(offer), SILENCE)
+                                .map(new LivenessFrame.WakeDone(true)::equals))));
     }
 
     private void note(Future<Boolean> sent) {

@@ -1,5 +1,7 @@
 package shoal.verticles.wake;
 
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import java.util.Optional;
@@ -51,7 +53,7 @@ public final class WakeVerticle extends VerticleBase {
         return offers ? vertx.executeBlocking(WakeOnLan::offer).onSuccess(this::log) : Future.succeededFuture();
     }
 
-    private void log(Optional<Frame.WakeOffer> offer) {
+    private void log(Optional<LivenessFrame.WakeOffer> offer) {
         offer.ifPresentOrElse(
                 found -> LOG.info("requests may wake this machine by Wake-on-LAN at {}", found.macText()),
                 () -> LOG.warn(
@@ -62,19 +64,19 @@ public final class WakeVerticle extends VerticleBase {
         stream.onFrame(frame -> {
             stream.onFrame(_ -> stream.reset()); // A stream carries one question.
 
-            if (frame instanceof Frame.NeedNodes) {
-                var wish = new LifecycleMessage.NeedNodes(reason -> stream.send(new Frame.WakingNodes(reason)));
+            if (frame instanceof LivenessFrame.NeedNodes) {
+                var wish = new LifecycleMessage.NeedNodes(reason -> stream.send(new LivenessFrame.WakingNodes(reason)));
                 answer(
                         stream,
                         Future.all(bus.coordinators().stream()
                                         .map(each -> each.ask(BusAddresses.NEED_NODES, wish))
                                         .toList())
-                                .map(woken -> new Frame.WakeDone(woken.list().contains(true))));
+                                .map(woken -> new LivenessFrame.WakeDone(woken.list().contains(true))));
             } else if (!stream.peer().isCoordinatorOf(cluster)) {
                 stream.refuse(ErrorCode.NOT_ALLOWED, "machines are woken by this cluster's coordinators alone.");
-            } else if (frame instanceof Frame.WakeNeighbour(Frame.WakeOffer sleeper)) {
-                answer(stream, send(sleeper).map(Frame.WakeDone::new));
-            } else if (frame instanceof Frame.AskWakeOffer) {
+            } else if (frame instanceof LivenessFrame.WakeNeighbour(LivenessFrame.WakeOffer sleeper)) {
+                answer(stream, send(sleeper).map(LivenessFrame.WakeDone::new));
+            } else if (frame instanceof LivenessFrame.AskWakeOffer) {
                 answer(stream, offer());
             } else {
                 stream.refuse(ErrorCode.UNSUPPORTED, frame.type() + " is no question.");
@@ -83,7 +85,7 @@ public final class WakeVerticle extends VerticleBase {
     }
 
     private Future<Frame> offer() {
-        Frame none = new Frame.WakeDone(false);
+        Frame none = new LivenessFrame.WakeDone(false);
         return offers
                 ? vertx.executeBlocking(
                         () -> WakeOnLan.offer().<Frame>map(found -> found).orElse(none))
@@ -95,7 +97,7 @@ public final class WakeVerticle extends VerticleBase {
                 .onFailure(failure -> stream.refuse(ErrorCode.NOT_READY, String.valueOf(failure.getMessage())));
     }
 
-    private Future<Boolean> send(Frame.WakeOffer sleeper) {
+    private Future<Boolean> send(LivenessFrame.WakeOffer sleeper) {
         long now = TimeUnit.NANOSECONDS.toSeconds(StateMachineDriver.nowNanos());
         packetsThisSecond = now == second ? packetsThisSecond + 1 : 1;
         second = now;

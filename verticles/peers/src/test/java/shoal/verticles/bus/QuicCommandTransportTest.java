@@ -1,5 +1,7 @@
 package shoal.verticles.bus;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,7 +23,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -91,7 +92,7 @@ final class QuicCommandTransportTest {
         String forged = node.envelope(loaded, coordinator.peers.nodeId().toHex());
         node.peers
                 .connect(coordinator.peers.nodeId())
-                .compose(peer -> peer.ask(StreamKind.COMMAND, new Frame.Envelope(forged), BOUND))
+                .compose(peer -> peer.ask(StreamKind.COMMAND, new MembershipFrame.Envelope(forged), BOUND))
                 .await();
         String own = node.envelope(loaded, node.peers.nodeId().toHex());
         node.bus.broadcast(own);

@@ -1,5 +1,13 @@
 package shoal.verticles.client;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.StageEntry;
+
+import shoal.codec.wire.StopReason;
+
+import shoal.codec.wire.GenerationFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -43,7 +51,7 @@ import shoal.verticles.quic.QuicEndpoint;
 
 /** Coordinators that answer as the test says: one is lost in the middle of an answer, and another one goes on, or does not. */
 class GenerateClientTest {
-    private static final Frame.Generate REQUEST = new Frame.Generate("Once", 20, Sampling.GREEDY);
+    private static final GenerationFrame.Generate REQUEST = new GenerationFrame.Generate("Once", 20, Sampling.GREEDY);
 
     private static GenerateClient client;
 
@@ -78,9 +86,9 @@ class GenerateClientTest {
     private Endpoint listening(Supplier<Duty> duty, BiConsumer<FrameStream, Frame> asked) {
         return listening(stream -> stream.onFrame(frame -> {
             switch (frame) {
-                case Frame.AskWaiting _ -> stream.reset(); // An earlier version does not know the question.
-                case Frame.AskDuty _ -> stream.send(new Frame.OnDuty(Hash256.ZERO, duty.get(), ""));
-                case Frame.Resume(Progress progress) -> assertEquals(List.of(), progress.tokens());
+                case GenerationFrame.AskWaiting _ -> stream.reset(); // An earlier version does not know the question.
+                case GenerationFrame.AskDuty _ -> stream.send(new GenerationFrame.OnDuty(Hash256.ZERO, duty.get(), ""));
+                case GenerationFrame.Resume(Progress progress) -> assertEquals(List.of(), progress.tokens());
                 default -> asked.accept(stream, frame);
             }
         }));
@@ -104,16 +112,16 @@ class GenerateClientTest {
     }
 
     private static void tell(FrameStream stream, int... tokens) {
-        stream.send(new Frame.GenerationStarted(
-                List.of(1), List.of(new Frame.StageEntry(stream.peer().id(), new shoal.codec.base.LayerRange(0, 7)))));
+        stream.send(new GenerationFrame.GenerationStarted(
+                List.of(1), List.of(new StageEntry(stream.peer().id(), new shoal.codec.base.LayerRange(0, 7)))));
         for (int token : tokens) {
-            stream.send(new Frame.GeneratedToken(token, " " + token, 0, List.of(), List.of()));
+            stream.send(new GenerationFrame.GeneratedToken(token, " " + token, 0, List.of(), List.of()));
         }
     }
 
     private static void tellAll(FrameStream stream, int... tokens) {
         tell(stream, tokens);
-        stream.send(new Frame.GenerationDone(Frame.StopReason.LENGTH, "", 1, 2, true));
+        stream.send(new GenerationFrame.GenerationDone(StopReason.LENGTH, "", 1, 2, true));
         stream.end();
     }
 
@@ -122,7 +130,7 @@ class GenerateClientTest {
         return listening(duty::get, (stream, _) -> {
             duty.set(Duty.STANDING_BY);
             tell(stream, upTo(7));
-            stream.send(new Frame.Refused(ErrorCode.NOT_READY, "another coordinator works for the model now"));
+            stream.send(new ConnectionFrame.Refused(ErrorCode.NOT_READY, "another coordinator works for the model now"));
         });
     }
 
@@ -175,7 +183,7 @@ class GenerateClientTest {
                 new SamplingValues(Map.of(SamplingValues.Setting.TEMP, 0.5f, SamplingValues.Setting.TOP_K, 20f));
         assertEquals(
                 new Sampling(0.5f, 0, 1, 0, 0),
-                samplingSent(stream -> stream.send(new Frame.SamplingDefaults(recommended))));
+                samplingSent(stream -> stream.send(new GenerationFrame.SamplingDefaults(recommended))));
         assertEquals(Sampling.GREEDY, samplingSent(FrameStream::reset));
     }
 
@@ -184,7 +192,7 @@ class GenerateClientTest {
         Endpoint standby =
                 listening(() -> Duty.STANDING_BY, (stream, _) -> stream.refuse(ErrorCode.NOT_READY, "it stands by"));
         Endpoint working = listening(() -> Duty.SERVING, (stream, frame) -> {
-            if (frame instanceof Frame.Generate request) {
+            if (frame instanceof GenerationFrame.Generate request) {
                 sent.complete(request.sampling());
                 tellAll(stream, 1);
             } else {

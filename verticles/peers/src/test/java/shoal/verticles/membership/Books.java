@@ -1,5 +1,9 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.MembershipFrame;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,7 +21,6 @@ import shoal.codec.member.Membership;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.people.Person;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 
@@ -32,11 +35,11 @@ final class Books {
     }
 
     /** What the inviter answers to the machine of that store. */
-    static Frame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial) throws IOException {
+    static MembershipFrame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial) throws IOException {
         return admit(inviter, store, serial, Right.COMPUTE);
     }
 
-    static Frame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial, Right right) throws IOException {
+    static MembershipFrame.Admitted admit(LocalSwarmRecords inviter, Path store, long serial, Right right) throws IOException {
         var member = new Member(
                 serial,
                 LocalSwarmRecords.machineKey(store).nodeId(),
@@ -51,7 +54,7 @@ final class Books {
                         ? known.act(new Act.Admit(member), inviter.key())
                         : known.withRoster(known.signedRoster().with(member).sign(inviter.key())),
                 inviter.rosters.ledger());
-        return new Frame.Admitted(
+        return new MembershipFrame.Admitted(
                 new Membership(serial, member.id(), right).sign(inviter.key()).toBytes(), inviter.news());
     }
 
@@ -90,7 +93,7 @@ final class Books {
 
     static void addModel(LocalSwarmRecords book, String name) throws IOException {
         var files = new ModelFiles(
-                new Frame.FileEntry(Hash256.ZERO, Hash256.ZERO, "m.gguf", 1),
+                new FileEntry(Hash256.ZERO, Hash256.ZERO, "m.gguf", 1),
                 null,
                 new ModelFiles.Facts("llama", "", 1, 1, 1, "", List.of()),
                 List.of(),

@@ -1,5 +1,9 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -152,7 +156,7 @@ final class MembershipTest {
     private LocalSwarmRecords admit(String name, Right right, boolean standsBy) throws IOException {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(LocalSwarmRecords.machineKey(store), null);
-        var wish = new Frame.Redeem(
+        var wish = new MembershipFrame.Redeem(
                 new Administrator(owner.book).invite(right, BOUND, 1, true).ticket(),
                 name,
                 standsBy ? 1L << 40 : 0,
@@ -162,7 +166,7 @@ final class MembershipTest {
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
         guest.close().await();
-        return new SwarmStore(store).admitted(owner.book.machine(), (Frame.Admitted) answer);
+        return new SwarmStore(store).admitted(owner.book.machine(), (MembershipFrame.Admitted) answer);
     }
 
     private Machine start(String name) throws IOException {
@@ -177,7 +181,7 @@ final class MembershipTest {
 
     private static ErrorCode answer(Machine from, Machine to, StreamKind kind) {
         return assertThrows(
-                        PeerRefusedException.class, () -> from.ask(to, kind, new Frame.Refused(ErrorCode.INTERNAL, "")))
+                        PeerRefusedException.class, () -> from.ask(to, kind, new ConnectionFrame.Refused(ErrorCode.INTERNAL, "")))
                 .code();
     }
 
@@ -200,7 +204,7 @@ final class MembershipTest {
                     answer(owner, member, StreamKind.STAGE));
             assertThrows(
                     PeerRefusedException.class,
-                    () -> member.ask(owner, StreamKind.MEMBERS, new Frame.Order("{\"order\":\"invite\"}")));
+                    () -> member.ask(owner, StreamKind.MEMBERS, new MembershipFrame.Order("{\"order\":\"invite\"}")));
         }
     }
 
@@ -327,7 +331,7 @@ final class MembershipTest {
         assertEquals(ErrorCode.NOT_ALLOWED, refusal.apply(owner.book.news()));
         assertNotEquals(
                 ErrorCode.NOT_ALLOWED,
-                refusal.apply(new Frame.Order(" ".repeat(9000))),
+                refusal.apply(new MembershipFrame.Order(" ".repeat(9000))),
                 "it is dropped before it is read");
         var closed = new CompletableFuture<Boolean>();
         for (int i = 0; i < 9; i++) {
@@ -364,7 +368,7 @@ final class MembershipTest {
     @Test
     void aWrongClockFollowsTheOwners() throws IOException {
         LocalSwarmRecords attic = admit("attic", Right.ASK);
-        var news = new Frame.RosterNews(owner.book.news().signed(), 86_400);
+        var news = new MembershipFrame.RosterNews(owner.book.news().signed(), 86_400);
         attic.consider(news, new ExchangePeer(owner.book.machine(), Right.COMPUTE));
         assertNotEquals(1970, attic.clock().instant().atZone(ZoneOffset.UTC).getYear());
         attic.consider(news, new ExchangePeer(owner.book.machine(), Right.COORDINATE));

@@ -1,5 +1,7 @@
 package shoal.verticles.membership;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -18,7 +20,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.disk.WriteFaultInjector;
 import shoal.verticles.peer.PeerRefusedException;
@@ -30,7 +31,7 @@ final class SwarmStoreTest {
 
     private LocalSwarmRecords desk;
     private LocalSwarmRecords laptop;
-    private Frame.Admitted firstAnswer;
+    private MembershipFrame.Admitted firstAnswer;
 
     private interface Step {
         void take(SwarmStore store) throws IOException;
@@ -98,7 +99,7 @@ final class SwarmStoreTest {
     @Test
     void anOwnSwarmComesBackUntilItIsForgotten() throws IOException {
         LocalSwarmRecords club = Books.found(directory.resolve("club"));
-        Frame.Admitted answer = Books.admit(club, desk.store(), 7);
+        MembershipFrame.Admitted answer = Books.admit(club, desk.store(), 7);
         SwarmStore store = atEachWrite(desk, each -> each.admitted(club.machine(), answer), "");
         open(store).end();
         store.resume(store.resumable().orElseThrow());

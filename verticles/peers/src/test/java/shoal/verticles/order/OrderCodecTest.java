@@ -1,5 +1,7 @@
 package shoal.verticles.order;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -10,7 +12,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.MalformedException;
-import shoal.codec.wire.Frame;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.NullNode;
 
@@ -40,11 +41,11 @@ class OrderCodecTest {
             {"order":"variables"} | {"HF_HOME":"/h","https_proxy":"p"}
             """)
     void aUsersOrderAndItsReplyKeepTheirBytes(String question, String answer) {
-        Order<?> order = OrderCodec.readOrder(new Frame.Order(question));
+        Order<?> order = OrderCodec.readOrder(new MembershipFrame.Order(question));
         assertEquals(question, OrderCodec.frame(order).json());
         assertEquals(
                 answer,
-                OrderCodec.frame(OrderCodec.readReply(order, new Frame.Order(answer)))
+                OrderCodec.frame(OrderCodec.readReply(order, new MembershipFrame.Order(answer)))
                         .json());
     }
 
@@ -59,17 +60,17 @@ class OrderCodecTest {
             {"order":"entrance","address":"","port":0,"number":0,"secure_port":0,"named":"","wish":"w"} | {"order":"entrance","address":"10.0.0.1","port":80,"number":1,"secure_port":443,"named":"","signs":{"generation":1,"made":2,"fingerprint":"f"},"granted":"g"}
             """)
     void aMembersOrderAndItsReplyKeepTheirBytes(String question, String answer) {
-        MemberOrder<?> order = OrderCodec.readMemberOrder(new Frame.Order(question));
+        MemberOrder<?> order = OrderCodec.readMemberOrder(new MembershipFrame.Order(question));
         assertEquals(question, OrderCodec.frame(order).json());
         assertEquals(
                 answer,
-                OrderCodec.frame(OrderCodec.readReply(order, new Frame.Order(answer)))
+                OrderCodec.frame(OrderCodec.readReply(order, new MembershipFrame.Order(answer)))
                         .json());
     }
 
     @Test
     void theOrderOfKeysAndUnknownKeysDoNotMatter() {
-        var frame = new Frame.Order("{ \"types\": [\"F16\", null], \"later\": 1, \"order\": \"capacity\" }");
+        var frame = new MembershipFrame.Order("{ \"types\": [\"F16\", null], \"later\": 1, \"order\": \"capacity\" }");
         assertEquals(new MemberOrder.Capacity(List.of("F16")), OrderCodec.readMemberOrder(frame));
         assertNull(OrderCodec.readOrder(frame));
     }
@@ -85,7 +86,7 @@ class OrderCodecTest {
                         new Reply.Pages(null, null, null, null, null),
                         List.of(),
                         List.of()),
-                OrderCodec.readReply(new Order.Status(), new Frame.Order("{\"members\":[{\"name\":\"a\"}]}")));
+                OrderCodec.readReply(new Order.Status(), new MembershipFrame.Order("{\"members\":[{\"name\":\"a\"}]}")));
     }
 
     @Test
@@ -122,7 +123,7 @@ class OrderCodecTest {
 
     @Test
     void aSettingCanBeUnset() {
-        var frame = new Frame.Order("{\"order\":\"setting\",\"key\":\"k\",\"value\":null}");
+        var frame = new MembershipFrame.Order("{\"order\":\"setting\",\"key\":\"k\",\"value\":null}");
         assertEquals(new Order.Setting("k", NullNode.getInstance()), OrderCodec.readOrder(frame));
     }
 
@@ -131,6 +132,6 @@ class OrderCodecTest {
     void aDamagedReplyIsMalformed(String text) {
         assertThrows(
                 MalformedException.class,
-                () -> OrderCodec.readReply(new MemberOrder.Capacity(List.of()), new Frame.Order(text)));
+                () -> OrderCodec.readReply(new MemberOrder.Capacity(List.of()), new MembershipFrame.Order(text)));
     }
 }

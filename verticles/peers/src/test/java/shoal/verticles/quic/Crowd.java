@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -23,7 +25,6 @@ import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.PeerInfo;
@@ -112,7 +113,7 @@ public final class Crowd implements AutoCloseable {
         if (manner == Manner.SILENT) {
             return;
         }
-        var hello = new Frame.Hello(
+        var hello = new ConnectionFrame.Hello(
                 "a stranger's words",
                 Role.NODE,
                 "a stranger's words",

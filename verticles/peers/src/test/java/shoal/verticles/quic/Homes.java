@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.DhtFrame;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
@@ -104,7 +106,7 @@ final class Homes implements AutoCloseable {
         endpoint.onStream(
                 StreamKind.DHT,
                 stream -> stream.onFrame(_ -> {
-                    stream.send(new Frame.Pong());
+                    stream.send(new DhtFrame.Pong());
                     stream.end();
                 }));
         return endpoint;
@@ -141,7 +143,7 @@ final class Homes implements AutoCloseable {
     }
 
     static Frame ping(PeerConnection peer) {
-        return await(peer.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(20)));
+        return await(peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(20)));
     }
 
     void awaitThat(BooleanSupplier condition) {

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.PieceFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -110,7 +112,7 @@ final class PacketBatchesTest {
         QuicEndpoint server = open(socket -> socket.pipeline().addFirst(atSocket));
         server.onStream(
                 StreamKind.PIECES,
-                stream -> stream.onFrame(_ -> stream.send(new Frame.PieceData(ROOT, 0, ByteBuffer.wrap(piece)))));
+                stream -> stream.onFrame(_ -> stream.send(new PieceFrame.PieceData(ROOT, 0, ByteBuffer.wrap(piece)))));
         var socket = new AtomicReference<Channel>();
         QuicEndpoint client = open(socket::set);
         String diallingCodec = socket.get().pipeline().lastContext().name();
@@ -121,10 +123,10 @@ final class PacketBatchesTest {
         BlockingQueue<Frame> arrived = new LinkedBlockingQueue<>();
         stream.onFrame(arrived::add);
         for (int i = 0; i < PIECES; i++) {
-            stream.send(new Frame.RequestPiece(ROOT, 0, 64));
+            stream.send(new PieceFrame.RequestPiece(ROOT, 0, 64));
         }
         for (int i = 0; i < PIECES; i++) {
-            assertEquals(new Frame.PieceData(ROOT, 0, ByteBuffer.wrap(piece)), arrived.poll(30, TimeUnit.SECONDS));
+            assertEquals(new PieceFrame.PieceData(ROOT, 0, ByteBuffer.wrap(piece)), arrived.poll(30, TimeUnit.SECONDS));
         }
     }
 }

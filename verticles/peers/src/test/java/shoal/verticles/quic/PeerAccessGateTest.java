@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -24,7 +28,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Protocol;
@@ -89,7 +92,7 @@ final class PeerAccessGateTest {
     private QuicEndpoint open(QuicEndpoint.Settings settings) {
         QuicEndpoint endpoint = await(QuicEndpoint.open(homes.vertx, Identity.create(), settings));
         opened.add(endpoint);
-        endpoint.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));
+        endpoint.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new DhtFrame.Pong())));
         return endpoint;
     }
 
@@ -121,7 +124,7 @@ final class PeerAccessGateTest {
     void aProcessOfTheSameUserGetsInThoughItStartedFirst() throws IOException {
         QuicEndpoint node = open("ann", null);
         QuicEndpoint owner = open("ann", MEMBERS);
-        assertEquals(new Frame.Pong(), Homes.ping(await(node.connect(owner.bound()))));
+        assertEquals(new DhtFrame.Pong(), Homes.ping(await(node.connect(owner.bound()))));
         assertTrue(await(owner.connect(node.nodeId())).isLocal());
     }
 
@@ -191,7 +194,7 @@ final class PeerAccessGateTest {
                 .replace("$HOME", directory.resolve("ann").toString());
         var settings = new QuicEndpoint.Settings(
                 LOOPBACK, List.of(), Role.NODE, "", ClusterSecret.read(Path.of(file)), "test", Protocol.CURRENT);
-        assertEquals(new Frame.Pong(), Homes.ping(await(open(settings).connect(owner.bound()))));
+        assertEquals(new DhtFrame.Pong(), Homes.ping(await(open(settings).connect(owner.bound()))));
     }
 
     @Test
@@ -205,7 +208,7 @@ final class PeerAccessGateTest {
         var features = new Introduction(
                 false, ByteBuffer.allocate(0), new PeerInfo(Set.of(StreamKind.MEMBERS), Right.GUEST, false, false));
         assertEquals(
-                new Frame.Welcome("", Role.NODE, "", List.of(), guest.bound(), List.of(), Hash256.ZERO, features),
+                new ConnectionFrame.Welcome("", Role.NODE, "", List.of(), guest.bound(), List.of(), Hash256.ZERO, features),
                 peer.welcome());
     }
 }

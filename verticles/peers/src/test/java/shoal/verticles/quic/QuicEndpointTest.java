@@ -1,5 +1,13 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.GenerationFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.PieceFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -39,7 +47,6 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -70,8 +77,8 @@ class QuicEndpointTest {
         server.onStream(
                 StreamKind.DHT,
                 stream -> stream.onFrame(frame -> {
-                    assertEquals(new Frame.Ping(), frame);
-                    stream.send(new Frame.Pong());
+                    assertEquals(new DhtFrame.Ping(), frame);
+                    stream.send(new DhtFrame.Pong());
                     stream.end();
                 }));
         server.tellBusMembers(() -> List.of(new Endpoint("127.0.0.1", 5701)));
@@ -80,7 +87,7 @@ class QuicEndpointTest {
         assertEquals(server.nodeId(), peer.id());
         assertEquals(Role.RENDEZVOUS, peer.role());
         assertEquals(List.of(new Endpoint("127.0.0.1", 5701)), peer.welcome().busMembers());
-        assertEquals(new Frame.Pong(), await(peer.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(5))));
+        assertEquals(new DhtFrame.Pong(), await(peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(5))));
     }
 
     @Test
@@ -90,11 +97,11 @@ class QuicEndpointTest {
         client.onStream(
                 StreamKind.DHT,
                 stream -> stream.onFrame(_ -> {
-                    stream.send(new Frame.Pong());
+                    stream.send(new DhtFrame.Pong());
                     stream.end();
                 }));
         var answered = new CountDownLatch(1);
-        server.onPeer(peer -> peer.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(5))
+        server.onPeer(peer -> peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(5))
                 .onSuccess(frame -> answered.countDown()));
         await(client.connect(server.contact()));
         assertTrue(answered.await(10, TimeUnit.SECONDS));
@@ -174,7 +181,7 @@ class QuicEndpointTest {
                 "takes no streams of kind GENERATE",
                 peer.ask(
                         StreamKind.GENERATE,
-                        new Frame.GeneratedToken(1, "", 0, List.of(), List.of()),
+                        new GenerationFrame.GeneratedToken(1, "", 0, List.of(), List.of()),
                         Duration.ofSeconds(5)));
     }
 
@@ -189,7 +196,7 @@ class QuicEndpointTest {
         refused(
                 ErrorCode.UNSUPPORTED,
                 "DHT",
-                peer.ask(StreamKind.DHT, new Frame.Ping(), bound)); // It is refused after the first.
+                peer.ask(StreamKind.DHT, new DhtFrame.Ping(), bound)); // It is refused after the first.
         var late = (PeerConnection) Proxy.newProxyInstance(
                 getClass().getClassLoader(),
                 new Class<?>[] {PeerConnection.class},
@@ -197,7 +204,7 @@ class QuicEndpointTest {
         refused(
                 ErrorCode.UNSUPPORTED,
                 "DHT",
-                RequestReply.ask((VertxInternal) vertx, late, StreamKind.DHT, new Frame.Ping(), bound));
+                RequestReply.ask((VertxInternal) vertx, late, StreamKind.DHT, new DhtFrame.Ping(), bound));
     }
 
     @Test
@@ -223,21 +230,21 @@ class QuicEndpointTest {
         server.onStream(
                 StreamKind.PIECES,
                 stream -> stream.onFrame(frame -> {
-                    var request = assertInstanceOf(Frame.RequestPiece.class, frame);
-                    stream.send(new Frame.PieceData(ROOT, request.firstBlock(), ByteBuffer.wrap(piece)));
+                    var request = assertInstanceOf(PieceFrame.RequestPiece.class, frame);
+                    stream.send(new PieceFrame.PieceData(ROOT, request.firstBlock(), ByteBuffer.wrap(piece)));
                 }));
         PeerConnection peer = await(client.connect(server.contact()));
         FrameStream stream = await(peer.open(StreamKind.PIECES));
         var expected = new AtomicLong();
         var done = new CountDownLatch(count);
         stream.onFrame(frame -> {
-            var data = assertInstanceOf(Frame.PieceData.class, frame);
+            var data = assertInstanceOf(PieceFrame.PieceData.class, frame);
             assertEquals(expected.getAndAdd(64), data.firstBlock());
             assertEquals(ByteBuffer.wrap(piece), data.data());
             done.countDown();
         });
         for (int i = 0; i < count; i++) {
-            stream.send(new Frame.RequestPiece(ROOT, 64L * i, 64));
+            stream.send(new PieceFrame.RequestPiece(ROOT, 64L * i, 64));
         }
         assertTrue(done.await(30, TimeUnit.SECONDS), done.getCount() + " pieces missing");
     }
@@ -250,21 +257,21 @@ class QuicEndpointTest {
         QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         var asked = new CompletableFuture<FrameStream>();
         server.onStream(StreamKind.PIECES, stream -> stream.onFrame(_ -> asked.complete(stream)));
-        server.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));
+        server.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new DhtFrame.Pong())));
         PeerConnection peer = await(client.connect(server.contact()));
         FrameStream reader = await(peer.open(StreamKind.PIECES));
-        reader.send(new Frame.ListFiles());
+        reader.send(new PieceFrame.ListFiles());
         FrameStream sender = asked.get(10, TimeUnit.SECONDS);
         ByteBuffer data = ByteBuffer.allocateDirect(4 << 20);
         var sent = new ArrayList<Future<Void>>();
         for (int i = 0; i < 10; i++) {
-            sent.add(sender.send(new Frame.PieceData(ROOT, 0, data.duplicate())));
+            sent.add(sender.send(new PieceFrame.PieceData(ROOT, 0, data.duplicate())));
         }
         await(sent.getFirst());
         (bySender ? sender : reader).reset();
         var failure = assertThrows(CompletionException.class, () -> await(sent.getLast()));
         assertFalse(failure.getCause() instanceof TimeoutException, "it still waits");
-        assertEquals(new Frame.Pong(), await(peer.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(5))));
+        assertEquals(new DhtFrame.Pong(), await(peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(5))));
     }
 
     /**
@@ -295,7 +302,7 @@ class QuicEndpointTest {
             FrameStream stream = await(await(client.connect(path.entrance())).open(StreamKind.GENERATE));
             Promise<Void> ended = Promise.promise();
             stream.onClose(closed::countDown).onFrame(_ -> {}).onEnd(ended::complete);
-            stream.send(new Frame.AskDuty());
+            stream.send(new GenerationFrame.AskDuty());
             Future<Void> ownEnd = askerEndsFirst ? stream.end() : ended.future().compose(_ -> stream.end());
             await(Future.all(ended.future(), ownEnd));
             assertTrue(closed.await(20, TimeUnit.SECONDS), closed::toString);
@@ -400,19 +407,19 @@ class QuicEndpointTest {
     void theFirstFrameChoosesTheVerticleForOthersAndForTheMachineItself() {
         QuicEndpoint machine = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         QuicEndpoint other = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
-        var first = new Frame.OnDuty(Hash256.ZERO, Duty.SERVING, "");
-        var second = new Frame.OnDuty(ROOT, Duty.STANDING_BY, "another leads");
+        var first = new GenerationFrame.OnDuty(Hash256.ZERO, Duty.SERVING, "");
+        var second = new GenerationFrame.OnDuty(ROOT, Duty.STANDING_BY, "another leads");
         machine.onStream(StreamKind.GENERATE, stream -> stream.onFrame(_ -> stream.send(first)));
         machine.onStream(
                 StreamKind.GENERATE,
-                new Frame.AskDuty(ROOT)::equals,
+                new GenerationFrame.AskDuty(ROOT)::equals,
                 stream -> stream.onFrame(_ -> stream.send(second)));
         for (QuicEndpoint asking : List.of(other, machine)) {
             PeerConnection peer = await(asking.connect(machine.contact()));
             assertEquals(machine.nodeId(), peer.id());
-            assertEquals(first, await(peer.ask(StreamKind.GENERATE, new Frame.AskDuty(), Duration.ofSeconds(5))));
-            assertEquals(second, await(peer.ask(StreamKind.GENERATE, new Frame.AskDuty(ROOT), Duration.ofSeconds(5))));
-            refused(ErrorCode.UNSUPPORTED, "DHT", peer.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(5)));
+            assertEquals(first, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskDuty(), Duration.ofSeconds(5))));
+            assertEquals(second, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskDuty(ROOT), Duration.ofSeconds(5))));
+            refused(ErrorCode.UNSUPPORTED, "DHT", peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(5)));
         }
     }
 
@@ -428,7 +435,7 @@ class QuicEndpointTest {
                     for (int i = 0; i < 50; i++) {
                         stream.send(question);
                     }
-                    stream.send(List.of(new Frame.AskDuty(ROOT)));
+                    stream.send(List.of(new GenerationFrame.AskDuty(ROOT)));
                     stream.end();
                 }));
         PeerConnection peer = await(client.connect(server.contact()));
@@ -438,11 +445,11 @@ class QuicEndpointTest {
             Promise<Void> answered = Promise.promise();
             stream.onClose(closed::countDown)
                     .onFrame(frame -> {
-                        if (frame.equals(new Frame.AskDuty(ROOT))) {
+                        if (frame.equals(new GenerationFrame.AskDuty(ROOT))) {
                             stream.end().onComplete(answered);
                         }
                     })
-                    .send(new Frame.AskDuty());
+                    .send(new GenerationFrame.AskDuty());
             await(answered.future());
         }
         assertTrue(closed.await(10, TimeUnit.SECONDS), closed::toString);
@@ -484,7 +491,7 @@ class QuicEndpointTest {
                                     case "at the end" -> stream.onEnd(end);
                                     default -> stream.onEnd(() -> client.vertx().setTimer(5, _ -> end.run()));
                                 }
-                                stream.send(new Frame.AskDuty());
+                                stream.send(new GenerationFrame.AskDuty());
                             }))));
             await(ended.future());
         }
@@ -509,7 +516,7 @@ class QuicEndpointTest {
         for (int i = 0; i < streams; i++) {
             await(peer.open(StreamKind.STAGE).compose(stream -> {
                 // As a stage does, it never reads.
-                stream.onClose(heardAndClosed::countDown).send(new Frame.Release(0, 0, List.of(0L)));
+                stream.onClose(heardAndClosed::countDown).send(new BatchFrame.Release(0, 0, List.of(0L)));
                 return stream.end();
             }));
         }
@@ -531,7 +538,7 @@ class QuicEndpointTest {
             FrameStream stream = await(peer.open(StreamKind.GENERATE));
             cleaner.register(stream, collected::countDown);
             Promise<Void> closed = Promise.promise();
-            stream.onClose(closed::tryComplete).onFrame(_ -> stream.reset()).send(new Frame.AskDuty());
+            stream.onClose(closed::tryComplete).onFrame(_ -> stream.reset()).send(new GenerationFrame.AskDuty());
             await(closed.future());
         }
         for (int i = 0; i < 20 && !collected.await(2, TimeUnit.SECONDS); i++) {

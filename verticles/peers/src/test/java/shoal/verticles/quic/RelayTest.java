@@ -1,5 +1,9 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.PieceFrame;
+
+import shoal.codec.wire.DhtFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -47,7 +51,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.relay.Mark;
 import shoal.codec.relay.RelayBudget;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -160,7 +163,7 @@ class RelayTest {
         byte[] prefix = Arrays.copyOf(member.nodeId().hash().toBytes(), 10);
         PeerConnection guest = await(stranger.connectAsGuest(prefix, List.of(NOWHERE)));
         assertEquals(member.nodeId(), guest.id());
-        refused(ErrorCode.NOT_ALLOWED, "'guest'", guest.ask(StreamKind.DHT, new Frame.Ping(), Duration.ofSeconds(20)));
+        refused(ErrorCode.NOT_ALLOWED, "'guest'", guest.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(20)));
     }
 
     @Test
@@ -174,7 +177,7 @@ class RelayTest {
         shutIn(tool, relay);
         QuicEndpoint other = homes.node();
         shutIn(other, relay);
-        assertEquals(new Frame.Pong(), ping(await(tool.connect(b.nodeId()))));
+        assertEquals(new DhtFrame.Pong(), ping(await(tool.connect(b.nodeId()))));
         assertEquals(Role.NODE, await(other.connect(a.nodeId())).role());
     }
 
@@ -189,7 +192,7 @@ class RelayTest {
         Future<PeerConnection> first = a.connect(new Contact(b.nodeId(), dead));
         Future<PeerConnection> second = a.connect(new Contact(b.nodeId(), List.of(NOWHERE, b.bound())));
         assertSame(await(first), await(second));
-        assertEquals(new Frame.Pong(), ping(await(first)));
+        assertEquals(new DhtFrame.Pong(), ping(await(first)));
         assertEquals(1, hellos.get());
         assertEquals(List.of(), await(another.connected()), "the wrong machine hears no hello");
     }
@@ -229,7 +232,7 @@ class RelayTest {
         shutIn(a, relay);
         shutIn(b, relay);
         for (PeerConnection peer : List.of(await(relay.connect(a.nodeId())), await(b.connect(relay.nodeId())))) {
-            assertEquals(new Frame.Pong(), ping(peer));
+            assertEquals(new DhtFrame.Pong(), ping(peer));
             assertTrue(peer.way().isDirect(), peer.way().toString());
         }
     }
@@ -279,7 +282,7 @@ class RelayTest {
                             relay.bound().port()));
                 }
             }
-            assertEquals(new Frame.Pong(), ping(peer));
+            assertEquals(new DhtFrame.Pong(), ping(peer));
             assertEquals(0, forged.get());
             socket.setSoTimeout(1);
             assertThrows(SocketTimeoutException.class, () -> socket.receive(new DatagramPacket(new byte[2048], 2048)));
@@ -306,9 +309,9 @@ class RelayTest {
         b.onStream(
                 StreamKind.PIECES,
                 stream -> stream.onFrame(
-                        _ -> stream.send(new Frame.PieceData(Hash256.ZERO, 0, ByteBuffer.allocate(1 << 20)))));
+                        _ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, ByteBuffer.allocate(1 << 20)))));
         PeerConnection peer = await(a.connect(b.nodeId()));
-        await(peer.open(StreamKind.PIECES)).onFrame(_ -> {}).send(new Frame.ListFiles());
+        await(peer.open(StreamKind.PIECES)).onFrame(_ -> {}).send(new PieceFrame.ListFiles());
         assertTrue(spent.await(20, TimeUnit.SECONDS));
         assertTrue(peer.traffic().relayedBytes() < 300_000, peer.traffic().toString());
     }
@@ -341,10 +344,10 @@ class RelayTest {
         shutIn(a, onlyOfA, one, two);
         shutIn(b, one, two);
         PeerConnection peer = await(a.connect(b.nodeId()));
-        assertEquals(new Frame.Pong(), ping(peer));
+        assertEquals(new DhtFrame.Pong(), ping(peer));
         boolean first = one.bound().equals(peer.way().relay());
         firewall(first ? one : two).passes = _ -> false;
-        assertEquals(new Frame.Pong(), ping(peer));
+        assertEquals(new DhtFrame.Pong(), ping(peer));
         homes.awaitThat(() -> (first ? two : one).bound().equals(peer.way().relay()));
     }
 
@@ -388,7 +391,7 @@ class RelayTest {
         var taken = new CompletableFuture<PeerConnection>();
         relay.onPeer(taken::complete);
         PeerConnection byAddress = await(shut.connect(relay.bound()));
-        assertEquals(new Frame.Pong(), ping(byAddress));
+        assertEquals(new DhtFrame.Pong(), ping(byAddress));
         for (PeerConnection side : List.of(byAddress, taken.get(20, TimeUnit.SECONDS))) {
             assertEquals("direct over TCP", side.way().toString());
             assertStranger(side);
@@ -431,7 +434,7 @@ class RelayTest {
             tcp.setSoTimeout(10_000); // shorter than the tunnel's idle time
             tcp.getInputStream().readAllBytes();
         }
-        assertEquals(new Frame.Pong(), ping(peer));
+        assertEquals(new DhtFrame.Pong(), ping(peer));
         assertEquals(List.of(), thrown);
     }
 
@@ -456,20 +459,20 @@ class RelayTest {
         from.onStream(
                 StreamKind.PIECES,
                 stream ->
-                        stream.onFrame(_ -> stream.send(new Frame.PieceData(Hash256.ZERO, 0, ByteBuffer.wrap(piece)))));
+                        stream.onFrame(_ -> stream.send(new PieceFrame.PieceData(Hash256.ZERO, 0, ByteBuffer.wrap(piece)))));
         FrameStream stream = await(peer.open(StreamKind.PIECES));
         var left = new CountDownLatch(count);
         stream.onFrame(frame -> {
-            assertEquals(ByteBuffer.wrap(piece), ((Frame.PieceData) frame).data());
+            assertEquals(ByteBuffer.wrap(piece), ((PieceFrame.PieceData) frame).data());
             left.countDown();
             if (left.getCount() > 0) {
-                stream.send(new Frame.ListFiles());
+                stream.send(new PieceFrame.ListFiles());
             }
             if (left.getCount() == count / 2) {
                 halfway.run();
             }
         });
-        stream.send(new Frame.ListFiles());
+        stream.send(new PieceFrame.ListFiles());
         assertTrue(left.await(30, TimeUnit.SECONDS), left.getCount() + " pieces missing");
     }
 

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.DhtFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -28,7 +30,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.relay.RelayBudget;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -85,7 +86,7 @@ final class UnauthenticatedConnectionsTest {
                 new QuicEndpoint.Timeouts(LONG, Duration.ofMillis(100), LONG, guestsStay),
                 8));
         owners.add(owner);
-        owner.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new Frame.Pong())));
+        owner.onStream(StreamKind.DHT, stream -> stream.onFrame(_ -> stream.send(new DhtFrame.Pong())));
         return owner;
     }
 
@@ -118,8 +119,8 @@ final class UnauthenticatedConnectionsTest {
             int pooled = pooled(owner); // Fewer than all places, where a lost hello has run out of time.
             assertTrue(pooled <= UnauthenticatedConnections.PLACES, pooled + " strangers are connected");
             assertTrue(summary(owner).contains("for lack of room"), warnings::toString);
-            assertEquals(new Frame.Pong(), Homes.ping(await(member().connect(owner.bound()))));
-            assertEquals(new Frame.Pong(), Homes.ping(before));
+            assertEquals(new DhtFrame.Pong(), Homes.ping(await(member().connect(owner.bound()))));
+            assertEquals(new DhtFrame.Pong(), Homes.ping(before));
         }
     }
 
@@ -189,7 +190,7 @@ final class UnauthenticatedConnectionsTest {
             homes.awaitThat(() -> crowd.open() == 0);
         }
         assertFalse(session.closed().isComplete());
-        assertEquals(new Frame.Pong(), Homes.ping(member));
+        assertEquals(new DhtFrame.Pong(), Homes.ping(member));
     }
 
     @Test

@@ -1,5 +1,11 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.DhtFrame;
+
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -99,7 +105,7 @@ class UpgradeChannelTest {
             }
 
             @Override
-            public void order(FrameStream stream, Frame.Order order) {
+            public void order(FrameStream stream, MembershipFrame.Order order) {
                 stream.send(order).onSuccess(_ -> stream.end());
             }
         });
@@ -148,17 +154,17 @@ class UpgradeChannelTest {
         // A peer that asks all the same is refused by the other side.
         assertEquals(
                 ErrorCode.VERSION,
-                assertInstanceOf(Frame.Refused.class, answer(channel, StreamKind.MEMBERS, leave))
+                assertInstanceOf(ConnectionFrame.Refused.class, answer(channel, StreamKind.MEMBERS, leave))
                         .code());
         assertEquals(
                 ErrorCode.VERSION,
-                assertInstanceOf(Frame.Refused.class, answer(channel, StreamKind.COMMAND, new Frame.Envelope("{}")))
+                assertInstanceOf(ConnectionFrame.Refused.class, answer(channel, StreamKind.COMMAND, new MembershipFrame.Envelope("{}")))
                         .code());
     }
 
     private Frame answer(PeerConnection peer, StreamKind kind, Frame question) {
         return RequestReply.ask((VertxInternal) vertx, peer, kind, question, PATIENCE)
-                .otherwise(failure -> new Frame.Refused(((PeerRefusedException) failure).code(), ""))
+                .otherwise(failure -> new ConnectionFrame.Refused(((PeerRefusedException) failure).code(), ""))
                 .await();
     }
 
@@ -193,8 +199,8 @@ class UpgradeChannelTest {
                         "40b84045<hash><hash>0101610100",
                         "40b9080000000000000001"),
                 Stream.of(
-                                new Frame.Hello("s", Role.NODE, "c", List.of(at), Hash256.ZERO, introduction),
-                                new Frame.Welcome(
+                                new ConnectionFrame.Hello("s", Role.NODE, "c", List.of(at), Hash256.ZERO, introduction),
+                                new ConnectionFrame.Welcome(
                                         "s",
                                         Role.COORDINATOR,
                                         "c",
@@ -203,12 +209,12 @@ class UpgradeChannelTest {
                                         List.of(),
                                         Hash256.ZERO,
                                         introduction),
-                                new Frame.Refused(ErrorCode.VERSION, "r"),
-                                new Frame.Ping(),
-                                new Frame.Pong(),
-                                new Frame.Order("{}"),
-                                new Frame.PathOffer(Hash256.ZERO, Hash256.ZERO, List.of(at), List.of()),
-                                new Frame.PunchAt(1))
+                                new ConnectionFrame.Refused(ErrorCode.VERSION, "r"),
+                                new DhtFrame.Ping(),
+                                new DhtFrame.Pong(),
+                                new MembershipFrame.Order("{}"),
+                                new ConnectionFrame.PathOffer(Hash256.ZERO, Hash256.ZERO, List.of(at), List.of()),
+                                new ConnectionFrame.PunchAt(1))
                         .map(frame -> HexFormat.of()
                                 .formatHex(FrameEncoder.toBytes(frame))
                                 .replace(zeros, "<hash>"))

@@ -1,5 +1,7 @@
 package shoal.verticles.wake;
 
+import shoal.codec.wire.LivenessFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -13,7 +15,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Endpoint;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -50,15 +51,15 @@ class WakeVerticleTest {
         PeerConnection fromCoordinator =
                 open(Role.COORDINATOR).connect(node.contact()).await();
         assertEquals(
-                new Frame.WakeDone(false),
+                new LivenessFrame.WakeDone(false),
                 fromCoordinator
-                        .ask(StreamKind.WAKE, new Frame.AskWakeOffer(), TIMEOUT)
+                        .ask(StreamKind.WAKE, new LivenessFrame.AskWakeOffer(), TIMEOUT)
                         .await());
 
         PeerConnection fromNode = open(Role.NODE).connect(node.contact()).await();
         PeerRefusedException refusal = assertThrows(
                 PeerRefusedException.class,
-                () -> fromNode.ask(StreamKind.WAKE, new Frame.AskWakeOffer(), TIMEOUT)
+                () -> fromNode.ask(StreamKind.WAKE, new LivenessFrame.AskWakeOffer(), TIMEOUT)
                         .await());
         assertEquals(ErrorCode.NOT_ALLOWED, refusal.code());
         assertFalse(WakeRequest.send(fromNode, _ -> {}).await());
@@ -70,7 +71,7 @@ class WakeVerticleTest {
         QuicEndpoint coordinator = open(Role.COORDINATOR);
         CommandBus bus = CommandBus.install(vertx);
         node.onStream(
-                StreamKind.WAKE, stream -> stream.onFrame(_ -> stream.send(new Frame.WakeOffer(2, 0xc0000200, 24))));
+                StreamKind.WAKE, stream -> stream.onFrame(_ -> stream.send(new LivenessFrame.WakeOffer(2, 0xc0000200, 24))));
         try (var log = new CapturedLog()) {
             vertx.deployVerticle(_ -> {
                         bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.failedFuture("it looks whom to wake"));

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -81,7 +83,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private final DraftThread drafts;
     private Tracer tracer = Tracer.OFF;
     private ModelOrigin origin;
-    private Supplier<List<Frame.FileEntry>> generators;
+    private Supplier<List<FileEntry>> generators;
     private KvCacheTypeUpdater cache;
     private ResidencyEffect.Start task;
     private Consumer<Runner> listener;
@@ -131,7 +133,7 @@ public final class CoordinatorVerticle extends VerticleBase {
      */
     public CoordinatorVerticle inMachine(
             ModelOrigin known,
-            Supplier<List<Frame.FileEntry>> others,
+            Supplier<List<FileEntry>> others,
             ResidencyEffect.Start given,
             boolean hasTime,
             Consumer<Runner> reports,
@@ -223,7 +225,7 @@ public final class CoordinatorVerticle extends VerticleBase {
             context.runOnContext(_ -> loading.retire(wish.unloads()).onComplete(done));
             return done.future();
         });
-        long modelBytes = origin.weights() instanceof Frame.FileEntry file ? file.size() : origin.rosterBytes();
+        long modelBytes = origin.weights() instanceof FileEntry file ? file.size() : origin.rosterBytes();
         meeting = upkeep.start().compose(_ -> loading.meet(modelBytes));
         loading.report();
         findModel();

@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.JournalFrame;
+
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -80,7 +84,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
         } else {
             endpoint.onStream(
                     StreamKind.JOURNAL,
-                    first -> first instanceof Frame.FollowJournal(Hash256 model) && driver.isFor(model),
+                    first -> first instanceof JournalFrame.FollowJournal(Hash256 model) && driver.isFor(model),
                     handler);
         }
     }
@@ -142,7 +146,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
                     asked.put(other.id(), stream);
                     stream.onFrame(frame -> heard(other, stream, frame));
                     stream.onClose(() -> closed(other.id(), stream));
-                    stream.send(new Frame.FollowJournal(
+                    stream.send(new JournalFrame.FollowJournal(
                             driver.knownModel().manifest().modelRoot()));
                 });
     }
@@ -151,7 +155,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
         if (asked.get(from.id()) != stream) {
             return;
         }
-        if (frame instanceof Frame.Refused(ErrorCode code, String why)) {
+        if (frame instanceof ConnectionFrame.Refused(ErrorCode code, String why)) {
             LOG.debug("{}: {}", from, why);
             if (code == ErrorCode.NOT_READY) {
                 driver.feed(new Succession.Input.StandsBy(from.id()));
@@ -160,7 +164,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
             unfollow(from.id());
             return;
         }
-        if (frame instanceof Frame.JournalOpened) {
+        if (frame instanceof JournalFrame.JournalOpened) {
             if (watch.isLost(from.id())) {
                 watch.forget(from.id()); // Otherwise its next loss would be no news.
             }
@@ -188,7 +192,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
 
     void acknowledge(NodeId leader) {
         if (asked.get(leader) instanceof FrameStream stream) {
-            stream.send(new Frame.JournalHeard(1));
+            stream.send(new JournalFrame.JournalHeard(1));
         }
     }
 
@@ -227,13 +231,13 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     private void serve(FrameStream stream, Frame frame) {
         NodeId peer = stream.peer().id();
         switch (frame) {
-            case Frame.FollowJournal(Hash256 model) -> admit(stream, model);
-            case Frame.JournalHeard(long frames) -> {
+            case JournalFrame.FollowJournal(Hash256 model) -> admit(stream, model);
+            case JournalFrame.JournalHeard(long frames) -> {
                 if (followers.get(peer) == stream) {
                     driver.feedNow(new EngineInput.FollowerHeard(peer, frames));
                 }
             }
-            case Frame.Refused _ -> stream.reset();
+            case ConnectionFrame.Refused _ -> stream.reset();
             default -> stream.refuse(ErrorCode.UNSUPPORTED, "a coordinator's journal is followed, not " + frame.type());
         }
     }
@@ -251,7 +255,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
         } else if (!profile.coordinator().trusts(peer.id())) {
             keptOut.add(stream);
             stream.onClose(() -> keptOut.remove(stream));
-            stream.send(new Frame.JournalOpened(state.succession().term()));
+            stream.send(new JournalFrame.JournalOpened(state.succession().term()));
             LOG.info(
                     "coordinator {} is not in coordinator.privateNodes, and is not told of answers",
                     peer.id().toShortHex());

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator;
 
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.util.ArrayList;
@@ -42,7 +44,6 @@ import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.Availability;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.JobMessage;
@@ -303,12 +304,12 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     @Override
-    public Frame.@Nullable AskLease askLease(boolean answers) {
+    public LivenessFrame.@Nullable AskLease askLease(boolean answers) {
         return driver.state() == null ? null : state().askLease(answers, StateMachineDriver.nowNanos());
     }
 
     @Override
-    public void reported(NodeId node, Frame.@Nullable Lease lease) {
+    public void reported(NodeId node, LivenessFrame.@Nullable Lease lease) {
         if (!members.isBarred(node) && !watch.isLost(node)) {
             driver.feed(new Succession.Input.Reported(node, lease));
         }

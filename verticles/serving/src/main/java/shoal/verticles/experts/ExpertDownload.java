@@ -1,5 +1,9 @@
 package shoal.verticles.experts;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,7 +38,7 @@ final class ExpertDownload {
     }
 
     /** On the context that is to own the stream. */
-    void begin(PeerConnection peer, Frame.RequestExpert request) {
+    void begin(PeerConnection peer, ExpertFrame.RequestExpert request) {
         peer.open(StreamKind.EXPERTS)
                 .onFailure(failure -> fail(String.valueOf(failure.getMessage())))
                 .onSuccess(opened -> {
@@ -51,7 +55,7 @@ final class ExpertDownload {
     }
 
     private void hear(Frame frame) {
-        unqueuedBytes -= frame instanceof Frame.ExpertData data ? data.bytes().remaining() : 1;
+        unqueuedBytes -= frame instanceof ExpertFrame.ExpertData data ? data.bytes().remaining() : 1;
         if (unqueuedBytes < 0) {
             throw new MalformedException("more came than the expert has");
         }
@@ -59,7 +63,7 @@ final class ExpertDownload {
     }
 
     void fail(String why) {
-        frames.add(new Frame.Refused(ErrorCode.LOST, Bounds.abridge(why, Frame.MAX_MESSAGE_CHARACTERS)));
+        frames.add(new ConnectionFrame.Refused(ErrorCode.LOST, Bounds.abridge(why, Frame.MAX_MESSAGE_CHARACTERS)));
     }
 
     /**
@@ -108,17 +112,17 @@ final class ExpertDownload {
     private ByteBuffer next(long timeoutNanos) throws InterruptedException {
         return switch (frames.poll(timeoutNanos, TimeUnit.NANOSECONDS)) {
             case null -> throw new PeerRefusedException(ErrorCode.LOST, "it does not answer");
-            case Frame.ExpertData data -> {
+            case ExpertFrame.ExpertData data -> {
                 // A peer that trickles tiny frames must not hold a token for as long as it likes.
-                if (data.bytes().remaining() < Frame.ExpertData.MAX_BYTES
+                if (data.bytes().remaining() < ExpertFrame.ExpertData.MAX_BYTES
                         && unread.limit() > 0
-                        && unread.limit() < Frame.ExpertData.MAX_BYTES) {
+                        && unread.limit() < ExpertFrame.ExpertData.MAX_BYTES) {
                     throw new PeerRefusedException(ErrorCode.MALFORMED, "only an expert's last frame may be short");
                 }
                 fromMemory = data.fromMemory();
                 yield data.bytes().slice();
             }
-            case Frame.Refused(ErrorCode code, String message) -> throw new PeerRefusedException(code, message);
+            case ConnectionFrame.Refused(ErrorCode code, String message) -> throw new PeerRefusedException(code, message);
             case Frame other -> throw new PeerRefusedException(ErrorCode.MALFORMED, "it sent " + other.type());
         };
     }

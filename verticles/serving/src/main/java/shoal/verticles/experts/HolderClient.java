@@ -1,5 +1,9 @@
 package shoal.verticles.experts;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
 import io.vertx.core.Context;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -110,22 +114,22 @@ public final class HolderClient implements AutoCloseable {
     private void ask(Followed holder) {
         FrameStream stream = holder.stream;
         if (stream != null) {
-            stream.send(new Frame.FollowExperts(file.piecesRoot(), file.pieceLength()));
+            stream.send(new ExpertFrame.FollowExperts(file.piecesRoot(), file.pieceLength()));
         }
     }
 
     private void hear(Followed holder, Frame frame) {
 
         switch (frame) {
-            case Frame.ExpertsHeld(String sums, ByteBuffer inMemory, ByteBuffer onDisk) ->
+            case ExpertFrame.ExpertsHeld(String sums, ByteBuffer inMemory, ByteBuffer onDisk) ->
                 table.told(holder.peer.id(), bits(inMemory), bits(onDisk), sums.equals(order), System.nanoTime());
-            case Frame.ExpertResult(int number, ByteBuffer rows) -> {
+            case ExpertFrame.ExpertResult(int number, ByteBuffer rows) -> {
                 CompletableFuture<ByteBuffer> run = holder.runs.remove(number);
                 if (run != null) {
                     run.complete(rows);
                 }
             }
-            case Frame.Refused _ -> lose(holder);
+            case ConnectionFrame.Refused _ -> lose(holder);
             default -> throw new MalformedException(frame.type() + " answers nothing that was asked");
         }
     }
@@ -176,7 +180,7 @@ public final class HolderClient implements AutoCloseable {
         holder.downloads.add(download);
         table.underWay(peer, 1);
         context.runOnContext(
-                _ -> download.begin(holder.peer, new Frame.RequestExpert(file.piecesRoot(), id.layer(), id.expert())));
+                _ -> download.begin(holder.peer, new ExpertFrame.RequestExpert(file.piecesRoot(), id.layer(), id.expert())));
         List<RangeProof.Margins> margins;
         try {
             margins = download.await(into, timeoutNanos);
@@ -212,13 +216,13 @@ public final class HolderClient implements AutoCloseable {
     public CompletableFuture<float[]> run(NodeId peer, ExpertId id, float[] rows, long deadlineNanos) {
         Followed holder = followed.get(peer);
         FrameStream stream = holder == null ? null : holder.stream;
-        if (holder == null || stream == null || rows.length > Frame.RunExpert.MAX_BYTES / Float.BYTES) {
+        if (holder == null || stream == null || rows.length > ExpertFrame.RunExpert.MAX_BYTES / Float.BYTES) {
             return CompletableFuture.failedFuture(new IOException("its holder cannot be asked"));
         }
         int number = numbers.incrementAndGet();
         var answer = new CompletableFuture<ByteBuffer>();
         holder.runs.put(number, answer);
-        stream.send(new Frame.RunExpert(number, id.layer(), id.expert(), Frame.floats(rows, 0, rows.length)));
+        stream.send(new ExpertFrame.RunExpert(number, id.layer(), id.expert(), Frame.floats(rows, 0, rows.length)));
         return answer.orTimeout(deadlineNanos, TimeUnit.NANOSECONDS)
                 .whenComplete((_, failure) -> {
                     holder.runs.remove(number);

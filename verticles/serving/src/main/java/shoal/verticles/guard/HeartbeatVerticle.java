@@ -1,5 +1,7 @@
 package shoal.verticles.guard;
 
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -109,15 +111,15 @@ public final class HeartbeatVerticle extends VerticleBase {
         stream.onFrame(frame -> {
             boolean fromAbove = mayWatch(stream.peer());
             switch (frame) {
-                case Frame.Beat heartbeat
+                case LivenessFrame.Beat heartbeat
                 when fromAbove -> {
                     newest = heartbeat.epoch().compareTo(newest) > 0 ? heartbeat.epoch() : newest;
                     watchers.put(stream, heartbeat.number());
-                    replies.add(new Frame.BeatBack(heartbeat.number(), newest, availability, wirePort));
+                    replies.add(new LivenessFrame.BeatBack(heartbeat.number(), newest, availability, wirePort));
                     stream.send(List.copyOf(replies));
                     replies.clear();
                 }
-                case Frame.AskLease ask
+                case LivenessFrame.AskLease ask
                 when fromAbove -> {
                     replies.clear();
                     replies.add(leases.answer(stream.peer().id(), ask, System.nanoTime()));
@@ -125,9 +127,9 @@ public final class HeartbeatVerticle extends VerticleBase {
                         bus.tell(BusAddresses.WATCHED, Set.copyOf(models.values()));
                     }
                 }
-                case Frame.Relieved relieved when fromAbove -> relieved(relieved.epoch());
-                case Frame.Rest rest -> rest(stream, rest.rest());
-                case Frame.Beat _, Frame.AskLease _, Frame.Relieved _ ->
+                case LivenessFrame.Relieved relieved when fromAbove -> relieved(relieved.epoch());
+                case LivenessFrame.Rest rest -> rest(stream, rest.rest());
+                case LivenessFrame.Beat _, LivenessFrame.AskLease _, LivenessFrame.Relieved _ ->
                     stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may watch.");
                 default -> stream.refuse(ErrorCode.UNSUPPORTED, "beats are taken here, not " + frame.type());
             }
@@ -154,7 +156,7 @@ public final class HeartbeatVerticle extends VerticleBase {
     }
 
     private void answer(FrameStream stream, int number) {
-        stream.send(new Frame.BeatBack(number, newest, availability, wirePort));
+        stream.send(new LivenessFrame.BeatBack(number, newest, availability, wirePort));
     }
 
     // ------------------------------------------------------------------------------------------- handing over
@@ -237,6 +239,6 @@ public final class HeartbeatVerticle extends VerticleBase {
             handed = Future.succeededFuture(true);
         }
         handed.onComplete(done ->
-                stream.send(new Frame.Rested(availability, done.result())).onComplete(_ -> stream.end()));
+                stream.send(new LivenessFrame.Rested(availability, done.result())).onComplete(_ -> stream.end()));
     }
 }

@@ -1,5 +1,7 @@
 package shoal.verticles.holders;
 
+import shoal.codec.wire.ExpertFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.nio.ByteBuffer;
@@ -71,15 +73,15 @@ final class ExpertServer implements AutoCloseable {
     void accept(FrameStream stream) {
         stream.onClose(() -> unfollow(stream)).onFrame(frame -> {
             switch (frame) {
-                case Frame.FollowExperts wish -> follow(stream, wish);
-                case Frame.RequestExpert request -> send(stream, request);
-                case Frame.RunExpert run -> run(stream, run);
+                case ExpertFrame.FollowExperts wish -> follow(stream, wish);
+                case ExpertFrame.RequestExpert request -> send(stream, request);
+                case ExpertFrame.RunExpert run -> run(stream, run);
                 default -> throw new MalformedException(frame.type() + " is no question");
             }
         });
     }
 
-    private void follow(FrameStream stream, Frame.FollowExperts wish) {
+    private void follow(FrameStream stream, ExpertFrame.FollowExperts wish) {
         OfferedExperts known = following.get(stream);
         if (known != null && !known.root.equals(wish.piecesRoot())) {
             throw new MalformedException("a stream follows one file");
@@ -146,9 +148,9 @@ final class ExpertServer implements AutoCloseable {
     private void tell(OfferedExperts file, FrameStream stream, OfferedExperts.Follower follower) {
         OfferedExperts.Held held = file.held();
         // Margins fit one piece length, and the same content can be cut differently.
-        Frame.ExpertsHeld now = held == null || held.file().pieceLength() != follower.pieceLength()
-                ? new Frame.ExpertsHeld("", NOTHING, NOTHING)
-                : new Frame.ExpertsHeld(
+        ExpertFrame.ExpertsHeld now = held == null || held.file().pieceLength() != follower.pieceLength()
+                ? new ExpertFrame.ExpertsHeld("", NOTHING, NOTHING)
+                : new ExpertFrame.ExpertsHeld(
                         node != null && network.isColleague(stream.peer()) ? node.order() : "",
                         ByteBuffer.wrap(held.inMemory().toByteArray()),
                         ByteBuffer.wrap(held.onDisk().toByteArray()));
@@ -166,7 +168,7 @@ final class ExpertServer implements AutoCloseable {
                 : null;
     }
 
-    private void send(FrameStream stream, Frame.RequestExpert request) {
+    private void send(FrameStream stream, ExpertFrame.RequestExpert request) {
         OfferedExperts file = files.get(request.piecesRoot());
         OfferedExperts.Held held = file == null ? null : file.held();
         ExpertId id = idIn(held, request.layer(), request.expert());
@@ -220,14 +222,14 @@ final class ExpertServer implements AutoCloseable {
     private static Future<Void> send(FrameStream stream, OfferedExperts.Packed packed) {
         ByteBuffer bytes = packed.bytes().bytes();
         var sent = new ArrayList<Future<Void>>();
-        for (int at = 0; at < bytes.limit(); at += Frame.ExpertData.MAX_BYTES) {
-            sent.add(stream.send(new Frame.ExpertData(
-                    packed.fromMemory(), bytes.slice(at, Math.min(Frame.ExpertData.MAX_BYTES, bytes.limit() - at)))));
+        for (int at = 0; at < bytes.limit(); at += ExpertFrame.ExpertData.MAX_BYTES) {
+            sent.add(stream.send(new ExpertFrame.ExpertData(
+                    packed.fromMemory(), bytes.slice(at, Math.min(ExpertFrame.ExpertData.MAX_BYTES, bytes.limit() - at)))));
         }
         return Future.join(sent).andThen(_ -> packed.bytes().release()).compose(_ -> stream.end());
     }
 
-    private void run(FrameStream stream, Frame.RunExpert run) {
+    private void run(FrameStream stream, ExpertFrame.RunExpert run) {
         OfferedExperts file = following.get(stream);
         if (file == null || !network.isColleague(stream.peer())) {
             stream.refuse(
@@ -241,12 +243,12 @@ final class ExpertServer implements AutoCloseable {
         ExpertId id = idIn(file.held(), run.layer(), run.expert());
         long counted = Math.max(LEAST_REQUEST_BYTES, run.rows().remaining());
         if (id == null || computingBytes.get() > MOST_COMPUTING_BYTES) {
-            stream.send(new Frame.ExpertResult(run.number(), NOTHING));
+            stream.send(new ExpertFrame.ExpertResult(run.number(), NOTHING));
             return;
         }
         computingBytes.addAndGet(counted);
         computing.execute(() -> {
-            stream.send(new Frame.ExpertResult(run.number(), compute(file, id, Frame.toFloats(run.rows()))));
+            stream.send(new ExpertFrame.ExpertResult(run.number(), compute(file, id, Frame.toFloats(run.rows()))));
             computingBytes.addAndGet(-counted);
         });
     }

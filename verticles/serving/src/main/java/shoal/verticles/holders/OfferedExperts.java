@@ -1,5 +1,7 @@
 package shoal.verticles.holders;
 
+import shoal.codec.wire.ExpertFrame;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -15,7 +17,6 @@ import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.holders.RangeProof;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.wire.Frame;
 import shoal.verticles.experts.HeldStage;
 import shoal.verticles.experts.HolderClient;
 import shoal.verticles.experts.HolderSource;
@@ -37,7 +38,7 @@ final class OfferedExperts {
     private volatile @Nullable Held held;
 
     /** @param told what it has heard last */
-    record Follower(int pieceLength, Frame.@Nullable ExpertsHeld told) {}
+    record Follower(int pieceLength, ExpertFrame.@Nullable ExpertsHeld told) {}
 
     record Held(Metainfo file, ExpertRegistry registry, int pieces, BitSet onDisk, BitSet inMemory) {}
 
@@ -94,7 +95,7 @@ final class OfferedExperts {
     private static @Nullable ExpertRegistry registry(StoredFile file) throws IOException {
         try (ModelFile model = ModelFile.openSparse(file.path(), file::holds)) {
             ExpertRegistry registry = ExpertRegistry.of(model.header());
-            return registry.count() > Byte.SIZE * Frame.ExpertsHeld.MAX_BITS_BYTES ? ExpertRegistry.NONE : registry;
+            return registry.count() > Byte.SIZE * ExpertFrame.ExpertsHeld.MAX_BITS_BYTES ? ExpertRegistry.NONE : registry;
         } catch (MalformedException noHeaderYet) {
             return null;
         }

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.SessionToken;
+
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -16,7 +18,6 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.Stage;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
@@ -118,7 +119,7 @@ final class EagerDecodeStep {
     }
 
     /** A step has chosen these tokens. @param slices as in {@link #foresee} */
-    void follow(BatchHead head, IntFunction<Batch.Slice> slices, List<Frame.SampledToken> chosen) {
+    void follow(BatchHead head, IntFunction<Batch.Slice> slices, List<SessionToken> chosen) {
         if (begun == null) {
             foresee(head, slices);
         }

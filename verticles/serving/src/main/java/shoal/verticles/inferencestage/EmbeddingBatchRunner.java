@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteBuffer;
@@ -12,7 +14,7 @@ import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.TextBatchHead;
 
-/** Computes {@link Frame.Embed} batches for one stage of a pipeline. On the computing thread alone. */
+/** Computes {@link EmbeddingFrame.Embed} batches for one stage of a pipeline. On the computing thread alone. */
 final class EmbeddingBatchRunner implements AutoCloseable {
     private static final ValueLayout.OfInt ID = ValueLayout.JAVA_INT_UNALIGNED.withOrder(ByteOrder.LITTLE_ENDIAN);
 
@@ -26,8 +28,8 @@ final class EmbeddingBatchRunner implements AutoCloseable {
         texts = new TextBatches(stage);
     }
 
-    /** Returns the frame to send. The input of an {@link Frame.Embed} goes back to the {@link ActivationBuffers} once it is sent. */
-    Frame run(Frame.Embed batch) {
+    /** Returns the frame to send. The input of an {@link EmbeddingFrame.Embed} goes back to the {@link ActivationBuffers} once it is sent. */
+    Frame run(EmbeddingFrame.Embed batch) {
         TextBatchHead head = batch.head();
         Batch.Input input = input(batch);
         MemorySegment output = rows.output(texts.outputBytes(head.lengths()));
@@ -37,15 +39,15 @@ final class EmbeddingBatchRunner implements AutoCloseable {
             texts.run(head.lengths(), input, output);
         }
         return stage.isLast()
-                ? new Frame.Embedded(
+                ? new EmbeddingFrame.Embedded(
                         head.pipeline(),
                         head.epoch(),
                         head.number(),
                         ByteBuffer.wrap(output.toArray(ValueLayout.JAVA_BYTE)))
-                : new Frame.Embed(head.next(), rows.encode(ActivationType.F32, output, head.tokenCount()));
+                : new EmbeddingFrame.Embed(head.next(), rows.encode(ActivationType.F32, output, head.tokenCount()));
     }
 
-    private Batch.Input input(Frame.Embed batch) {
+    private Batch.Input input(EmbeddingFrame.Embed batch) {
         if (stage.pooling() == null || stage.layersHere() < stage.range().count()) {
             throw new IllegalStateException("layers " + stage.range() + " are not ready to embed texts");
         }

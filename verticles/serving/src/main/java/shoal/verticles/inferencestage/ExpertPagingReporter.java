@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
 import io.vertx.core.Context;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +42,7 @@ final class ExpertPagingReporter {
 
     /** A micro-batch is done, and this was sent for it. */
     void sent(@Nullable Frame result) {
-        if (result instanceof Frame.StageFailed failure) {
+        if (result instanceof BatchFrame.StageFailed failure) {
             paging.takeDeferral(failure.sessions())
                     .ifPresent(deferral ->
                             deferral.experts().thenRun(() -> context.runOnContext(_ -> send(deferral.sessions(), 0))));
@@ -47,7 +51,7 @@ final class ExpertPagingReporter {
         }
     }
 
-    void take(Frame.ExpertWish wish) {
+    void take(ExpertFrame.ExpertWish wish) {
         if (!wish.announced().isEmpty()) {
             paging.cache().announce(wish.announced());
         }
@@ -56,7 +60,7 @@ final class ExpertPagingReporter {
 
     private void send(List<Long> resumed, long finished) {
         lastNanos = System.nanoTime();
-        coordinator.send(new Frame.ExpertReport(
+        coordinator.send(new ExpertFrame.ExpertReport(
                 task.pipeline(),
                 task.epoch(),
                 task.stage(),

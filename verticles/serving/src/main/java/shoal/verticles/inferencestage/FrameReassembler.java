@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.nio.ByteBuffer;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -9,7 +11,7 @@ import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PooledBuffer;
 
-/** Joins the frames that come on one stream as {@link Frame.CopySlice}s. On that stream's context. */
+/** Joins the frames that come on one stream as {@link KvCacheFrame.CopySlice}s. On that stream's context. */
 final class FrameReassembler {
     private final FrameStream stream;
     private final BiConsumer<Frame, @Nullable PooledBuffer> handler;
@@ -23,8 +25,8 @@ final class FrameReassembler {
         decoder = new FrameDecoder(StreamKind.STAGE, this::lend);
     }
 
-    void take(Frame.CopySlice slice) {
-        stream.send(new Frame.SliceTaken());
+    void take(KvCacheFrame.CopySlice slice) {
+        stream.send(new KvCacheFrame.SliceTaken());
         decoder.feed(slice.bytes(), frame -> {
             PooledBuffer lease = filling;
             filling = null;

@@ -1,5 +1,13 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -517,7 +525,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         members.values().stream()
                 .filter(damaged)
                 .forEach(member -> member.coordinator()
-                        .send(new Frame.StageFailed(
+                        .send(new BatchFrame.StageFailed(
                                 member.task().pipeline(),
                                 member.task().epoch(),
                                 0,
@@ -575,7 +583,7 @@ public final class InferenceStageVerticle extends VerticleBase {
             backups.end();
         });
         stream.lendBulk().onFrame(frame -> {
-            if (frame instanceof Frame.CopySlice slice) {
+            if (frame instanceof KvCacheFrame.CopySlice slice) {
                 sliced.take(slice);
             } else {
                 serve(stream, backups, frame, stream.lease());
@@ -610,10 +618,10 @@ public final class InferenceStageVerticle extends VerticleBase {
      */
     private boolean maySend(NodeId sender, ToStage frame) {
         return switch (frame) {
-            case Frame.TokenBatch batch -> isFrom(sender, Sender.COORDINATOR, batch.head());
-            case Frame.Replay(BatchHead head) -> isFrom(sender, Sender.COORDINATOR, head);
-            case Frame.Activation rows -> isFrom(sender, Sender.PREVIOUS_STAGE, rows.head());
-            case Frame.Embed texts -> {
+            case BatchFrame.TokenBatch batch -> isFrom(sender, Sender.COORDINATOR, batch.head());
+            case BatchFrame.Replay(BatchHead head) -> isFrom(sender, Sender.COORDINATOR, head);
+            case BatchFrame.Activation rows -> isFrom(sender, Sender.PREVIOUS_STAGE, rows.head());
+            case EmbeddingFrame.Embed texts -> {
                 TextBatchHead head = texts.head();
                 yield isFrom(
                         sender,
@@ -622,20 +630,20 @@ public final class InferenceStageVerticle extends VerticleBase {
                         head.epoch(),
                         head.stage());
             }
-            case Frame.OpenSequence open -> isFrom(sender, Sender.EITHER, open.pipeline(), open.epoch(), open.stage());
-            case Frame.SequenceTokens told ->
+            case BatchFrame.OpenSequence open -> isFrom(sender, Sender.EITHER, open.pipeline(), open.epoch(), open.stage());
+            case BatchFrame.SequenceTokens told ->
                 isFrom(sender, Sender.EITHER, told.pipeline(), told.epoch(), told.stage());
-            case Frame.PictureRows rows -> isFrom(sender, Sender.COORDINATOR, rows.pipeline(), rows.epoch(), 0);
-            case Frame.ExpertWish wish ->
+            case EmbeddingFrame.PictureRows rows -> isFrom(sender, Sender.COORDINATOR, rows.pipeline(), rows.epoch(), 0);
+            case ExpertFrame.ExpertWish wish ->
                 isFrom(sender, Sender.COORDINATOR, wish.pipeline(), wish.epoch(), wish.stage());
-            case Frame.Barrier barrier ->
+            case BatchFrame.Barrier barrier ->
                 isFrom(sender, Sender.COORDINATOR, barrier.pipeline(), barrier.epoch(), barrier.stage());
-            case Frame.CopyTo copies ->
+            case KvCacheFrame.CopyTo copies ->
                 isFrom(sender, Sender.COORDINATOR, copies.pipeline(), copies.epoch(), copies.stage());
             // A spare has no task yet. It keeps each sender's copies apart, and its task will name whose count.
-            case Frame.KeyValues _, Frame.SnapshotPart _ -> true;
+            case KvCacheFrame.KeyValues _, KvCacheFrame.SnapshotPart _ -> true;
             // These name no stage, and reach only what their sender has set up or sent.
-            case Frame.Release _, Frame.ExportSpans _ -> true;
+            case BatchFrame.Release _, BatchFrame.ExportSpans _ -> true;
         };
     }
 
@@ -666,24 +674,24 @@ public final class InferenceStageVerticle extends VerticleBase {
      */
     private void take(ToStage frame, NodeId sender, Runnable done) {
         switch (frame) {
-            case Frame.TokenBatch batch ->
+            case BatchFrame.TokenBatch batch ->
                 work(
                         batch.head(),
                         batch.head().stage(),
                         done,
                         member -> receipts.after(
                                 member.task(), batch, member.stage().run(member.task(), batch)));
-            case Frame.Activation batch ->
+            case BatchFrame.Activation batch ->
                 work(
                         batch.head(),
                         batch.head().stage(),
                         done,
                         member -> receipts.after(
                                 member.task(), batch, member.stage().run(member.task(), batch)));
-            case Frame.Replay(BatchHead head) ->
+            case BatchFrame.Replay(BatchHead head) ->
                 work(head, head.stage(), done, member -> member.stage().replay(member.task(), head));
-            case Frame.OpenSequence open -> open(open);
-            case Frame.SequenceTokens tokens ->
+            case BatchFrame.OpenSequence open -> open(open);
+            case BatchFrame.SequenceTokens tokens ->
                 learn(tokens.pipeline(), tokens.epoch(), tokens.stage(), tokens.session(), member -> {
                     if (!member.stage().stage().isLast()) {
                         return tokens.next();
@@ -691,31 +699,31 @@ public final class InferenceStageVerticle extends VerticleBase {
                     member.stage().learn(tokens);
                     return null;
                 });
-            case Frame.PictureRows rows ->
+            case EmbeddingFrame.PictureRows rows ->
                 learn(rows.pipeline(), rows.epoch(), 0, 0, member -> {
                     member.stage().expect(rows);
                     return null;
                 });
-            case Frame.Embed texts -> embed(texts, done);
-            case Frame.Release release -> release(release, sender);
-            case Frame.KeyValues _, Frame.SnapshotPart _ -> done.run(); // The stream's KvBackupReceiver takes them.
-            case Frame.ExportSpans wish -> {
+            case EmbeddingFrame.Embed texts -> embed(texts, done);
+            case BatchFrame.Release release -> release(release, sender);
+            case KvCacheFrame.KeyValues _, KvCacheFrame.SnapshotPart _ -> done.run(); // The stream's KvBackupReceiver takes them.
+            case BatchFrame.ExportSpans wish -> {
                 done.run();
                 spans.export(wish, sender);
             }
-            case Frame.ExpertWish wish -> {
+            case ExpertFrame.ExpertWish wish -> {
                 Member member = member(wish.pipeline(), wish.epoch(), wish.stage());
                 if (member != null && member.experts() != null) {
                     member.experts().take(wish);
                 }
             }
-            case Frame.Barrier barrier -> {
+            case BatchFrame.Barrier barrier -> {
                 Member member = member(barrier.pipeline(), barrier.epoch(), barrier.stage());
                 if (member != null) {
                     member.coordinator().send(barrier);
                 }
             }
-            case Frame.CopyTo copies -> {
+            case KvCacheFrame.CopyTo copies -> {
                 Member member = member(copies.pipeline(), copies.epoch(), copies.stage());
                 if (member != null) {
                     member.copies().to(copies.to(), member.task());
@@ -725,7 +733,7 @@ public final class InferenceStageVerticle extends VerticleBase {
     }
 
     /** A coordinator releases the sequences of its stages, and a stage the copies that it has sent. */
-    private void release(Frame.Release release, NodeId sender) {
+    private void release(BatchFrame.Release release, NodeId sender) {
         compute.execute(() -> shelf.release(release, sender::equals));
         members.forEach((key, member) -> {
             if (key.pipeline() == release.pipeline() && member.task().isCoordinator(sender)) {
@@ -807,7 +815,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         }
     }
 
-    private void embed(Frame.Embed texts, Runnable done) {
+    private void embed(EmbeddingFrame.Embed texts, Runnable done) {
         TextBatchHead head = texts.head();
         Member member = member(head.pipeline(), head.epoch(), head.stage());
         if (member == null) {
@@ -826,13 +834,13 @@ public final class InferenceStageVerticle extends VerticleBase {
                         "stage {} of layers {}: {}", head.stage(), member.task().layers(), failure.toString());
                 handOn(
                         member,
-                        new Frame.EmbedFailed(
+                        new EmbeddingFrame.EmbedFailed(
                                 head.pipeline(), head.epoch(), head.number(), codeOf(failure), bounded(failure)));
             }
         });
     }
 
-    private void open(Frame.OpenSequence open) {
+    private void open(BatchFrame.OpenSequence open) {
         if (!(member(open.pipeline(), open.epoch(), open.stage()) instanceof Member known)) {
             return;
         }
@@ -861,7 +869,7 @@ public final class InferenceStageVerticle extends VerticleBase {
         Command.ExecuteTask task = member.task();
         LOG.warn("stage {} of layers {}: {}", task.stage(), task.layers(), failure.toString());
         member.coordinator()
-                .send(new Frame.StageFailed(
+                .send(new BatchFrame.StageFailed(
                         task.pipeline(), task.epoch(), microBatch, sessions, codeOf(failure), bounded(failure)))
                 .onComplete(_ -> endIfLost(failure));
     }
@@ -893,20 +901,20 @@ public final class InferenceStageVerticle extends VerticleBase {
             member.coordinator().send(result);
         } else if (result != null) {
             switch ((ToStage) result) {
-                case Frame.Activation activation -> passRows(member, activation, activation.values());
-                case Frame.Embed texts -> passRows(member, texts, texts.input());
-                case Frame.OpenSequence open -> pass(member, open);
-                case Frame.SequenceTokens tokens -> pass(member, tokens);
-                case Frame.TokenBatch _,
-                        Frame.Replay _,
-                        Frame.PictureRows _,
-                        Frame.ExpertWish _,
-                        Frame.Barrier _,
-                        Frame.CopyTo _,
-                        Frame.KeyValues _,
-                        Frame.SnapshotPart _,
-                        Frame.Release _,
-                        Frame.ExportSpans _ -> throw new IllegalStateException("no stage hands on " + result.type());
+                case BatchFrame.Activation activation -> passRows(member, activation, activation.values());
+                case EmbeddingFrame.Embed texts -> passRows(member, texts, texts.input());
+                case BatchFrame.OpenSequence open -> pass(member, open);
+                case BatchFrame.SequenceTokens tokens -> pass(member, tokens);
+                case BatchFrame.TokenBatch _,
+                        BatchFrame.Replay _,
+                        EmbeddingFrame.PictureRows _,
+                        ExpertFrame.ExpertWish _,
+                        BatchFrame.Barrier _,
+                        KvCacheFrame.CopyTo _,
+                        KvCacheFrame.KeyValues _,
+                        KvCacheFrame.SnapshotPart _,
+                        BatchFrame.Release _,
+                        BatchFrame.ExportSpans _ -> throw new IllegalStateException("no stage hands on " + result.type());
             }
         }
     }
@@ -939,6 +947,6 @@ public final class InferenceStageVerticle extends VerticleBase {
     private static void lost(Member member, String message) {
         Command.ExecuteTask task = member.task();
         member.coordinator()
-                .send(new Frame.StageFailed(task.pipeline(), task.epoch(), 0, List.of(), ErrorCode.LOST, message));
+                .send(new BatchFrame.StageFailed(task.pipeline(), task.epoch(), 0, List.of(), ErrorCode.LOST, message));
     }
 }

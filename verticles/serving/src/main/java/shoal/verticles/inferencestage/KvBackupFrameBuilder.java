@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -96,9 +100,9 @@ final class KvBackupFrameBuilder {
                                             shared)
                                     .toFrame();
                         case KvBackupQueue.Release(long session) ->
-                            new Frame.Release(task.pipeline(), 0, List.of(session));
+                            new BatchFrame.Release(task.pipeline(), 0, List.of(session));
                         case KvBackupQueue.Pages pages ->
-                            new Frame.KeyValues(
+                            new KvCacheFrame.KeyValues(
                                     task.pipeline(),
                                     task.infoHash(),
                                     task.layers(),
@@ -121,7 +125,7 @@ final class KvBackupFrameBuilder {
 
     private static int frameEnd(CacheShape shape, int from) {
         if (shape.pageBytes() == 0
-                || KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS) > Frame.KeyValues.MAX_BYTES) {
+                || KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS) > KvCacheFrame.KeyValues.MAX_BYTES) {
             return from;
         }
         return from + (int) Math.max(1, FRAME_BYTES / shape.pageBytes()) * CacheShape.PAGE_POSITIONS;

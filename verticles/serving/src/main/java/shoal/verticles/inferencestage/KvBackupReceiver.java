@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -51,9 +53,9 @@ final class KvBackupReceiver {
      */
     boolean take(Frame frame, Runnable done) {
         NodeId sender = stream.peer().id();
-        if (frame instanceof Frame.KeyValues pages) {
+        if (frame instanceof KvCacheFrame.KeyValues pages) {
             shelve(pages.shard(), pages.layers(), pages.order(), done, stage -> store.put(stage, sender, pages));
-        } else if (frame instanceof Frame.SnapshotPart part) {
+        } else if (frame instanceof KvCacheFrame.SnapshotPart part) {
             shelve(part.shard(), part.layers(), part.order(), done, stage -> store.put(stage, sender, part));
         } else if (KvMessage.isIn(frame) && KvMessage.of(frame) instanceof KvMessage.BeginBackup begin) {
             done.run();

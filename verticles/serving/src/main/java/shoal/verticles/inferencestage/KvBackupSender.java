@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Vertx;
 import java.util.Objects;
 import java.util.Queue;
@@ -10,7 +12,6 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
 import shoal.codec.prefix.KvMessage;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerNetwork;
 
@@ -127,7 +128,7 @@ final class KvBackupSender {
         });
     }
 
-    private void refused(Contact node, Frame.Refused refusal) {
+    private void refused(Contact node, ConnectionFrame.Refused refusal) {
         if (target == node) {
             LOG.info(
                     "{} takes no copies of layers {}: {}", target, stage.stage().range(), refusal.message());

@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
@@ -31,7 +35,6 @@ import shoal.codec.prefix.KvBackupIndex.Key;
 import shoal.codec.prefix.KvBackupSource;
 import shoal.codec.prefix.KvMessage;
 import shoal.codec.prefix.PageHashes;
-import shoal.codec.wire.Frame;
 
 /**
  * The memory of a spare's KV backups: whole pages, which a {@link KvBackupIndex} accounts for, and one snapshot of each sequence if the
@@ -94,7 +97,7 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
         long frameBytes = KeyValuePages.sealedBytes(shape, CacheShape.PAGE_POSITIONS);
         // A run that the disk has only in part stays whole.
         long forPages = maxBytes - Math.min(maxBytes / 2, 2 * KvBackupFrameBuilder.FRAME_BYTES) - shape.snapshotBytes();
-        int pages = shape.pageBytes() == 0 || frameBytes > Frame.KeyValues.MAX_BYTES
+        int pages = shape.pageBytes() == 0 || frameBytes > KvCacheFrame.KeyValues.MAX_BYTES
                 ? 0
                 : Math.clamp(forPages / frameBytes, 0, PageHashes.MAX_PAGES);
         shelf.begin(
@@ -117,7 +120,7 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
      * @throws MalformedException if they are not such a stage's
      */
     @SuppressWarnings("MustBeClosedChecker") // the pages own the arena
-    synchronized void put(Stage stage, NodeId sender, Frame.KeyValues pages) {
+    synchronized void put(Stage stage, NodeId sender, KvCacheFrame.KeyValues pages) {
         MemorySegment sent = MemorySegment.ofBuffer(pages.pages());
         KeyValuePages whole = KeyValuePages.read(sent, shape(stage), Integer.MAX_VALUE);
         if (whole.first() != pages.firstPosition()
@@ -149,7 +152,7 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
      *
      * @throws MalformedException if it is not such a stage's, or larger than the shelf
      */
-    synchronized void put(Stage stage, NodeId sender, Frame.SnapshotPart part) {
+    synchronized void put(Stage stage, NodeId sender, KvCacheFrame.SnapshotPart part) {
         CacheShape shape = shape(stage);
         if (part.size() != shape.snapshotBytes() || part.length() > stage.contextLength()) {
             throw new MalformedException(
@@ -178,7 +181,7 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
         }
     }
 
-    private void beginSnapshot(Key key, Frame.SnapshotPart part) {
+    private void beginSnapshot(Key key, KvCacheFrame.SnapshotPart part) {
         free(arriving.remove(key));
         if (shelf.sizeBytes() + part.size() > maxBytes) {
             free(snapshots.remove(key));
@@ -308,7 +311,7 @@ final class KvBackupStore implements SpareKvBackups, AutoCloseable {
     }
 
     /** These sessions have ended. */
-    synchronized void release(Frame.Release release, Predicate<NodeId> senders) {
+    synchronized void release(BatchFrame.Release release, Predicate<NodeId> senders) {
         for (KvBackupSource source : stages.keySet()) {
             if (source.pipeline() == release.pipeline() && senders.test(source.sender())) {
                 release.sessions().forEach(session -> shelf.release(new Key(source, session)));

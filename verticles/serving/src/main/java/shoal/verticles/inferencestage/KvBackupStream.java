@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -23,7 +27,7 @@ final class KvBackupStream {
             Vertx vertx,
             FrameStream stream,
             Consumer<KvMessage.Window> wanted,
-            Consumer<Frame.Refused> refused,
+            Consumer<ConnectionFrame.Refused> refused,
             Runnable closed) {
         this.stream = stream;
         paced = stream.peer().crossesNetwork()
@@ -34,11 +38,11 @@ final class KvBackupStream {
                         this::carryOut)
                 : null;
         stream.onFrame(frame -> {
-            if (frame instanceof Frame.Refused refusal) {
+            if (frame instanceof ConnectionFrame.Refused refusal) {
                 refused.accept(refusal);
             } else if (KvMessage.isIn(frame) && KvMessage.of(frame) instanceof KvMessage.Window window) {
                 wanted.accept(window);
-            } else if (frame instanceof Frame.SliceTaken && paced != null) {
+            } else if (frame instanceof KvCacheFrame.SliceTaken && paced != null) {
                 paced.feed(new PacedFrames.Input.Taken());
             }
         });
@@ -70,7 +74,7 @@ final class KvBackupStream {
 
     private void carryOut(PacedFrames.Effect effect) {
         switch (effect) {
-            case PacedFrames.Effect.Send(Frame.CopySlice slice) -> stream.send(slice);
+            case PacedFrames.Effect.Send(KvCacheFrame.CopySlice slice) -> stream.send(slice);
             case PacedFrames.Effect.Arrived() -> {
                 Promise<Void> arrived = arrival;
                 arrival = Promise.promise();

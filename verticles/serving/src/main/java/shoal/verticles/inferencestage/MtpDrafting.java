@@ -1,5 +1,11 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.DraftedTokens;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -12,7 +18,6 @@ import shoal.bridge.model.Stage;
 import shoal.bridge.model.sampling.Sampler;
 import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /** Runs a last stage's draft block, the layer for multi-token prediction (MTP), for all of its sequences. On the computing thread alone. */
@@ -31,7 +36,7 @@ final class MtpDrafting {
         return block == null ? null : new MtpDrafting(block);
     }
 
-    void open(Frame.OpenSequence open) {
+    void open(BatchFrame.OpenSequence open) {
         samplers.put(open.session(), DraftBlock.samplerLike(open.sampling()));
     }
 
@@ -57,7 +62,7 @@ final class MtpDrafting {
     }
 
     /** Adds the guesses that a slice asks for, after the last token that was chosen for it. */
-    void guess(Slice slice, Frame.SampledToken chosen, List<Frame.Guess> to) {
+    void guess(Slice slice, SessionToken chosen, List<DraftedTokens> to) {
         DraftBlock.Text text = texts.get(slice.session());
         Sampler sampler = samplers.get(slice.session());
         if (text == null || sampler == null) {
@@ -65,7 +70,7 @@ final class MtpDrafting {
         }
         int[] tokens = text.guess(chosen.position(), chosen.token(), slice.guesses(), sampler);
         if (tokens.length > 0) {
-            to.add(new Frame.Guess(
+            to.add(new DraftedTokens(
                     slice.session(), Arrays.stream(tokens).boxed().toList()));
         }
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
@@ -8,14 +10,13 @@ import java.util.List;
 import shoal.bridge.model.Batch;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 
 /** The image rows that came for the first stage's next micro-batch. On the computing thread alone. */
 final class PendingImageRows {
-    private final List<Frame.PictureRows> frames = new ArrayList<>();
+    private final List<EmbeddingFrame.PictureRows> frames = new ArrayList<>();
 
     /** Frames of one micro-batch come in the order of their rows, which bounds what is held. */
-    void add(Frame.PictureRows rows) {
+    void add(EmbeddingFrame.PictureRows rows) {
         if (!frames.isEmpty()
                 && (frames.getLast().microBatch() != rows.microBatch()
                         || frames.getLast().firstRow() + frames.getLast().rowCount() > rows.firstRow())) {
@@ -30,7 +31,7 @@ final class PendingImageRows {
             return batch;
         }
         var all = new float[head.tokenCount() * width];
-        for (Frame.PictureRows rows : frames) {
+        for (EmbeddingFrame.PictureRows rows : frames) {
             Bounds.requireRange("values in a picture's row", rows.width(), 1, width);
             Bounds.requireRange("rows of pictures", rows.firstRow() + rows.rowCount(), 1, head.tokenCount());
             FloatBuffer values =

@@ -1,5 +1,13 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.DraftedTokens;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -209,7 +217,7 @@ final class PipelineStage implements AutoCloseable {
      * Runs a micro-batch of token ids. Gives the frame to send, or null for one that is of another epoch, came twice, or waits for layers
      * that are still on their way ({@link #goOn}).
      */
-    @Nullable Frame run(Command.ExecuteTask task, Frame.TokenBatch batch) {
+    @Nullable Frame run(Command.ExecuteTask task, BatchFrame.TokenBatch batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -294,7 +302,7 @@ final class PipelineStage implements AutoCloseable {
             List<Integer> busyBefore,
             long begun) {
         Frame made = sampled(head, new BatchLogits(stage, batch, output), order, busyBefore, begun);
-        if (made instanceof Frame.TokensSampled chosen && batch.pictures() == null) {
+        if (made instanceof BatchFrame.TokensSampled chosen && batch.pictures() == null) {
             early.follow(head, i -> batch.slices().get(order.applyAsInt(i)), chosen.tokens());
         } else {
             early.undo();
@@ -303,13 +311,13 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** Keeps rows for the micro-batch of token ids that follows them. */
-    void expect(Frame.PictureRows next) {
+    void expect(EmbeddingFrame.PictureRows next) {
         early.undo();
         images.add(next);
     }
 
     /** Runs a micro-batch of the stage before. */
-    @Nullable Frame run(Command.ExecuteTask task, Frame.Activation batch) {
+    @Nullable Frame run(Command.ExecuteTask task, BatchFrame.Activation batch) {
         if (!ledger.take(batch.head())) {
             return null;
         }
@@ -628,9 +636,9 @@ final class PipelineStage implements AutoCloseable {
         List<Integer> busy = with(busyBefore, begun);
         if (head.stage() == head.lastStage()) {
             rows.giveBack(values);
-            return new Frame.TokensSampled(head.pipeline(), head.epoch(), head.number(), busy, List.of());
+            return new BatchFrame.TokensSampled(head.pipeline(), head.epoch(), head.number(), busy, List.of());
         }
-        return new Frame.Activation(head.next(), type, width, busy, values);
+        return new BatchFrame.Activation(head.next(), type, width, busy, values);
     }
 
     /** The encoding changes when a node of another version takes over the next stage. Rows in the former one cannot be replayed to it. */
@@ -643,9 +651,9 @@ final class PipelineStage implements AutoCloseable {
 
     private Frame sampled(
             BatchHead head, BatchLogits output, IntUnaryOperator order, List<Integer> busyBefore, long begun) {
-        var tokens = new ArrayList<Frame.SampledToken>();
+        var tokens = new ArrayList<SessionToken>();
         var unknown = new ArrayList<Long>();
-        var drafts = new ArrayList<Frame.Guess>();
+        var drafts = new ArrayList<DraftedTokens>();
         int width = stage.outputWidth();
         if (logits.length != width) {
             logits = new float[width];
@@ -671,7 +679,7 @@ final class PipelineStage implements AutoCloseable {
             } else {
                 for (int i = 0; i <= drafted.size(); i++) {
                     int row = i;
-                    Frame.SampledToken token = sampling.sample(
+                    SessionToken token = sampling.sample(
                             slice.session(),
                             output.picks(index) == 0 ? null : output.top(index, row),
                             () -> output.whole(index, row, logits),
@@ -688,7 +696,7 @@ final class PipelineStage implements AutoCloseable {
             }
         }
         return unknown.isEmpty()
-                ? new Frame.TokensSampled(
+                ? new BatchFrame.TokensSampled(
                         head.pipeline(), head.epoch(), head.number(), with(busyBefore, begun), tokens, drafts)
                 : failed(head, unknown, ErrorCode.NOT_FOUND, "it was not told how to sample");
     }
@@ -701,7 +709,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     private Frame failed(BatchHead head, List<Long> sessions, ErrorCode code, String why) {
-        return new Frame.StageFailed(
+        return new BatchFrame.StageFailed(
                 head.pipeline(), head.epoch(), head.number(), sessions, code, "layers " + stage.range() + ": " + why);
     }
 
@@ -726,11 +734,11 @@ final class PipelineStage implements AutoCloseable {
         for (Slice slice : head.slices()) {
             log.read(slice.session(), slice.firstPosition(), slice.tokenCount(), values);
         }
-        return new Frame.Activation(head.next(), type, width, List.of(), values.flip());
+        return new BatchFrame.Activation(head.next(), type, width, List.of(), values.flip());
     }
 
     /** How a sequence's tokens will be chosen; on a last stage. */
-    void open(Frame.OpenSequence open) {
+    void open(BatchFrame.OpenSequence open) {
         if (!ledger.isOf(open.epoch())) {
             return;
         }
@@ -751,7 +759,7 @@ final class PipelineStage implements AutoCloseable {
         }
     }
 
-    void learn(Frame.SequenceTokens tokens) {
+    void learn(BatchFrame.SequenceTokens tokens) {
         SequenceSampler sampling = samplings.get(tokens.session());
         if (sampling != null && ledger.isOf(tokens.epoch())) {
             transcript.resampled(tokens.session());
@@ -760,7 +768,7 @@ final class PipelineStage implements AutoCloseable {
     }
 
     /** @return those that it held and has dropped */
-    List<Long> release(Frame.Release release) {
+    List<Long> release(BatchFrame.Release release) {
         List<Long> dropped = ledger.release(release);
         for (long session : release.sessions()) {
             if (ledger.length(session) == 0) {

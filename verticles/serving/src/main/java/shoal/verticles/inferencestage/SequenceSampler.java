@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.SessionToken;
+
+import shoal.codec.wire.BatchFrame;
+
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -12,7 +16,6 @@ import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.audit.Choosing;
 import shoal.codec.base.Bounds;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
@@ -41,7 +44,7 @@ final class SequenceSampler {
     private final int[] positions = new int[REMEMBERED];
 
     /** @param tokenizer may be null where sampling needs none */
-    SequenceSampler(Frame.OpenSequence open, @Nullable Tokenizer tokenizer, Threads threads) {
+    SequenceSampler(BatchFrame.OpenSequence open, @Nullable Tokenizer tokenizer, Threads threads) {
         sampler =
                 (tokenizer == null ? Sampler.of(open.sampling()) : Sampler.of(open.sampling(), tokenizer)).on(threads);
         greedy = Sampler.of(
@@ -60,7 +63,7 @@ final class SequenceSampler {
      *
      * @throws IllegalArgumentException if tokens before them are missing, or the sequence is longer than it may be
      */
-    void learn(Frame.SequenceTokens told, int contextLength) {
+    void learn(BatchFrame.SequenceTokens told, int contextLength) {
         Bounds.requireRange("first position of the tokens", told.firstPosition(), 0, history.size());
         Bounds.requireRange(
                 "tokens of the sequence",
@@ -86,7 +89,7 @@ final class SequenceSampler {
     }
 
     /** The log probability of the prompt's token at a position, by the logits of the position before. */
-    Frame.SampledToken score(long session, float[] logits, int position) {
+    SessionToken score(long session, float[] logits, int position) {
         int token = history.get(position);
         Bounds.requireRange("token", token, 0, logits.length - 1);
         SampledToken best = greedy.sample(logits, position, history, SamplingState.START);
@@ -97,7 +100,7 @@ final class SequenceSampler {
                 .map(TokenLogprob::logprob)
                 .findFirst()
                 .orElse((float) logprob);
-        return new Frame.SampledToken(
+        return new SessionToken(
                 session, position, token, told, settings.logprobs() == 0 ? List.of() : best.top(), opened);
     }
 
@@ -123,7 +126,7 @@ final class SequenceSampler {
      *
      * @param top as many logits as {@link #deciding} says; null if the stage has given the whole row
      */
-    Frame.SampledToken sample(long session, @Nullable TopLogits top, Supplier<float[]> whole, int position) {
+    SessionToken sample(long session, @Nullable TopLogits top, Supplier<float[]> whole, int position) {
         if (looksBack) {
             history.truncate(position);
         }
@@ -141,13 +144,13 @@ final class SequenceSampler {
         return positions[position % REMEMBERED] == position ? states[position % REMEMBERED] : opened;
     }
 
-    private Frame.SampledToken told(long session, int position, SampledToken chosen) {
+    private SessionToken told(long session, int position, SampledToken chosen) {
         SamplingState state = chosen.next();
         positions[(position + 1) % REMEMBERED] = position + 1;
         states[(position + 1) % REMEMBERED] = state;
         if (looksBack) {
             history.add(chosen.id());
         }
-        return new Frame.SampledToken(session, position, chosen.id(), chosen.logprob(), chosen.top(), state);
+        return new SessionToken(session, position, chosen.id(), chosen.logprob(), chosen.top(), state);
     }
 }

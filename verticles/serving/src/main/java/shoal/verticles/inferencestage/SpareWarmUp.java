@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -157,22 +159,22 @@ final class SpareWarmUp {
                 false);
         if (position == 0 && stage.isLast()) {
             runs.open(
-                    new Frame.OpenSequence(PIPELINE, Epoch.FIRST, 0, SESSION, 1, SamplingState.START, Sampling.GREEDY));
+                    new BatchFrame.OpenSequence(PIPELINE, Epoch.FIRST, 0, SESSION, 1, SamplingState.START, Sampling.GREEDY));
         }
         var head =
                 new BatchHead(PIPELINE, Epoch.FIRST, number, 0, 1, List.of(new Slice(SESSION, position, count, true)));
         int hidden = stage.inputWidth();
         Frame made = stage.isFirst()
-                ? runs.run(task, new Frame.TokenBatch(head, Collections.nCopies(count, 0)))
+                ? runs.run(task, new BatchFrame.TokenBatch(head, Collections.nCopies(count, 0)))
                 : runs.run(
                         task,
-                        new Frame.Activation(
+                        new BatchFrame.Activation(
                                 head,
                                 ActivationType.F32,
                                 hidden,
                                 List.of(),
                                 ByteBuffer.allocateDirect(ActivationType.F32.sizeBytes(count * hidden))));
-        if (made instanceof Frame.Activation activation) {
+        if (made instanceof BatchFrame.Activation activation) {
             runs.rows().giveBack(activation.values());
         }
     }

@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.SessionToken;
+
 import java.lang.foreign.MemorySegment;
 import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
@@ -116,13 +120,13 @@ final class StageAuditTranscripts {
             }
             return;
         }
-        ActivationType in = frame instanceof Frame.Activation rows ? rows.activationType() : ActivationType.F32;
+        ActivationType in = frame instanceof BatchFrame.Activation rows ? rows.activationType() : ActivationType.F32;
         ActivationType out = stage.isLast() ? ActivationType.F32 : task.activations();
         // The stage forks all sequences before it computes any.
         head.slices().forEach(slice -> open(slice, sequences, in, out));
-        ByteBuffer rows = frame instanceof Frame.Activation activation
+        ByteBuffer rows = frame instanceof BatchFrame.Activation activation
                 ? activation.values()
-                : HashChain.rows(((Frame.TokenBatch) frame).tokens());
+                : HashChain.rows(((BatchFrame.TokenBatch) frame).tokens());
         int rowBytes = rows.remaining() / head.tokenCount();
         int at = rows.position();
         for (Slice slice : head.slices()) {
@@ -210,7 +214,7 @@ final class StageAuditTranscripts {
     }
 
     /** Call it right after the token was sampled, with the place of its logits in the stage's output. */
-    void chose(Frame.SampledToken token, SequenceSampler sampling, MemorySegment logits) {
+    void chose(SessionToken token, SequenceSampler sampling, MemorySegment logits) {
         Entry entry = on ? entries.get(token.session()) : null;
         if (entry != null && sampling.isGenerated(token.position())) {
             entry.transcript.chose(

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.ExpertFrame;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -23,7 +25,6 @@ import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Slice;
 
 /**
@@ -165,7 +166,7 @@ final class StageExpertPaging {
 
     synchronized List<ExpertUse> takeUsage(long session) {
         return ExpertUse.ranked(
-                Objects.requireNonNullElse(usage.remove(session), Map.of()), Frame.ExpertReport.MAX_EXPERTS);
+                Objects.requireNonNullElse(usage.remove(session), Map.of()), ExpertFrame.ExpertReport.MAX_EXPERTS);
     }
 
     /** The deferral that a {@link Setback} of these sessions has left, if there is one. */

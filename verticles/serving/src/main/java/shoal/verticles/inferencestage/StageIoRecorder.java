@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.util.LinkedHashMap;
@@ -58,14 +60,14 @@ final class StageIoRecorder {
 
     private void note(Command.ExecuteTask task, Frame frame, boolean in) {
         switch (frame) {
-            case Frame.TokenBatch batch -> {
+            case BatchFrame.TokenBatch batch -> {
                 int at = 0;
                 for (Slice slice : batch.head().slices()) {
                     note(task, slice.session(), batch.tokens().subList(at, at + slice.tokenCount()), in);
                     at += slice.tokenCount();
                 }
             }
-            case Frame.Activation batch -> {
+            case BatchFrame.Activation batch -> {
                 int rowBytes = batch.activationType().sizeBytes(batch.hiddenSize());
                 ByteBuffer values = batch.values().duplicate();
                 for (Slice slice : batch.head().slices()) {
@@ -74,7 +76,7 @@ final class StageIoRecorder {
                     values.position(values.position() + bytes);
                 }
             }
-            case Frame.TokensSampled sampled ->
+            case BatchFrame.TokensSampled sampled ->
                 sampled.tokens().forEach(token -> note(task, token.session(), List.of(token.token()), in));
             default -> {}
         }

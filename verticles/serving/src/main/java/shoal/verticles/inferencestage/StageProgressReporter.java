@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import io.vertx.core.Vertx;
 import java.time.Duration;
 import java.util.HashSet;
@@ -7,7 +9,6 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import shoal.codec.command.Command;
-import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 
 /**
@@ -81,7 +82,7 @@ final class StageProgressReporter {
         var told = new HashSet<FrameStream>();
         for (Work work : unfinished) {
             if (told.add(work.coordinator)) {
-                work.coordinator.send(new Frame.Computing(work.task.pipeline(), work.task.epoch()));
+                work.coordinator.send(new BatchFrame.Computing(work.task.pipeline(), work.task.epoch()));
             }
         }
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,9 +37,9 @@ final class StageTraceSpans {
         if (!tracer.isOn()) {
             return;
         }
-        List<Integer> busyMicros = made instanceof Frame.Activation activation
+        List<Integer> busyMicros = made instanceof BatchFrame.Activation activation
                 ? activation.busyMicros()
-                : made instanceof Frame.TokensSampled sampled ? sampled.busyMicros() : List.of();
+                : made instanceof BatchFrame.TokensSampled sampled ? sampled.busyMicros() : List.of();
         if (busyMicros.isEmpty()) {
             return; // The micro-batch failed, waits for layers, or was replayed from the log.
         }
@@ -54,7 +56,7 @@ final class StageTraceSpans {
     }
 
     /** Only the coordinator that gave the work may ask for its spans. */
-    void export(Frame.ExportSpans wish, NodeId sender) {
+    void export(BatchFrame.ExportSpans wish, NodeId sender) {
         for (StageWork work : sequences
                 .getOrDefault(new Key(wish.pipeline(), wish.session()), Map.of())
                 .values()) {
@@ -68,7 +70,7 @@ final class StageTraceSpans {
         }
     }
 
-    void release(Frame.Release release) {
+    void release(BatchFrame.Release release) {
         if (!sequences.isEmpty()) {
             release.sessions().forEach(session -> sequences.remove(new Key(release.pipeline(), session)));
         }

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.KvCacheFrame;
+
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;
@@ -8,7 +10,6 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.command.Command;
 import shoal.codec.pipeline.SnapshotPlan;
-import shoal.codec.wire.Frame;
 
 /**
  * Cuts the latest checkpoints of a stage's sequences into parts for the node that stands by. It copies out one snapshot at a time,
@@ -34,7 +35,7 @@ final class StateSnapshotChunker {
     }
 
     /** The next part, valid until the next call; null if there is none. @param backedUp gives the positions whose pages the spare has */
-    Frame.@Nullable SnapshotPart next(
+    KvCacheFrame.@Nullable SnapshotPart next(
             Command.ExecuteTask task, String order, Map<Long, SequenceMemory> sequences, LongToIntFunction backedUp) {
         if (leaving == null) {
             beginTransfer(sequences, backedUp);
@@ -44,11 +45,11 @@ final class StateSnapshotChunker {
             return null;
         }
         long offset = from.offset();
-        ByteBuffer bytes = from.next(Frame.SnapshotPart.MAX_BYTES).asByteBuffer();
+        ByteBuffer bytes = from.next(KvCacheFrame.SnapshotPart.MAX_BYTES).asByteBuffer();
         if (part.capacity() < bytes.remaining()) {
             part = ByteBuffer.allocateDirect(bytes.remaining());
         }
-        var frame = new Frame.SnapshotPart(
+        var frame = new KvCacheFrame.SnapshotPart(
                 task.pipeline(),
                 task.infoHash(),
                 task.layers(),

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +18,6 @@ import shoal.codec.gguf.Overlay;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.ModelChangeRequest;
@@ -103,7 +104,7 @@ record AdapterImport(ModelsContext host, String name, ModelFiles original, Model
         }
     }
 
-    private Frame.@Nullable FileEntry serve(@Nullable Path file, Frame.@Nullable FileEntry otherwise)
+    private @Nullable FileEntry serve(@Nullable Path file, @Nullable FileEntry otherwise)
             throws IOException {
         return file == null ? otherwise : host.disk().serve(name, String.valueOf(file.getFileName()), List.of(file));
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -33,7 +35,6 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.SwarmModel;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.StageMessage;
 import shoal.verticles.driver.StateMachineDriver;
@@ -137,7 +138,7 @@ final class DiskReconcilerDriver {
                                     ? disk.held(files.root(), holding.owedBytes(), holding.trouble())
                                     : disk.held(files.root(), ModelShareFetch.estimate(host, files), ""));
         }
-        for (Frame.FileEntry file : besideWeights()) {
+        for (FileEntry file : besideWeights()) {
             held.put(file.piecesRoot(), disk.held(file.piecesRoot(), 0, ""));
         }
         long promised = pulls.promisedBytes()
@@ -152,7 +153,7 @@ final class DiskReconcilerDriver {
                         .toList());
     }
 
-    private boolean isBeingChecked(Frame.FileEntry weights) {
+    private boolean isBeingChecked(FileEntry weights) {
         long bytes = disk.unhashedBytes(weights);
         if (bytes == 0) {
             uncheckedSinceNanos.remove(weights.piecesRoot());
@@ -163,7 +164,7 @@ final class DiskReconcilerDriver {
                 <= NOTICE_SECONDS + bytes / CHECKED_BYTES_PER_SECOND;
     }
 
-    private List<Frame.FileEntry> besideWeights() {
+    private List<FileEntry> besideWeights() {
         return listedFiles().flatMap(files -> files.besideWeights().stream()).toList();
     }
 
@@ -249,10 +250,10 @@ final class DiskReconcilerDriver {
             case Chore.Restore(ModelEntry entry, ModelFiles files) -> {
                 String file = ModelEntry.fileOf(entry.name(), entry.stamp());
                 disk.restore(files.root(), file);
-                if (files.projector() instanceof Frame.FileEntry projector) {
+                if (files.projector() instanceof FileEntry projector) {
                     disk.restore(projector.piecesRoot(), ProjectorNames.forModel(file));
                 }
-                for (Frame.FileEntry overlay : files.overlays().all()) {
+                for (FileEntry overlay : files.overlays().all()) {
                     disk.restore(overlay.piecesRoot(), overlay.name());
                 }
             }
@@ -336,7 +337,7 @@ final class DiskReconcilerDriver {
         List<Hash256> whole = host.book().models().all().stream()
                 .filter(SwarmModel::kept)
                 .flatMap(model -> Stream.ofNullable(model.weights()))
-                .map(Frame.FileEntry::piecesRoot)
+                .map(FileEntry::piecesRoot)
                 .filter(disk::hasWhole)
                 .toList();
         long wanted =
@@ -350,8 +351,8 @@ final class DiskReconcilerDriver {
     private boolean describe(ModelEntry entry) throws IOException {
         Path link = host.book().models().namedLinks().resolve(entry.file());
         String projectorName = ProjectorNames.forModel(entry.file());
-        Frame.FileEntry projector = disk.named(entry.name(), projectorName).orElse(null);
-        Frame.FileEntry weights = projector == null && Files.exists(link.resolveSibling(projectorName))
+        FileEntry projector = disk.named(entry.name(), projectorName).orElse(null);
+        FileEntry weights = projector == null && Files.exists(link.resolveSibling(projectorName))
                 ? null
                 : disk.named(entry.name(), entry.file()).orElse(null);
         if (weights == null) {

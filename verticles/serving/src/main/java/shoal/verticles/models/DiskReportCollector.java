@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.io.IOException;
@@ -307,16 +309,16 @@ final class DiskReportCollector {
     }
 
     /** The report is made first, so that a pull that it lacks is in the list. */
-    private Frame.Models news(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) throws Exception {
+    private MembershipFrame.Models news(PeerConnection peer, DiskMessage.@Nullable Attachment attachment) throws Exception {
         byte[] disk = lookAtOwn().with(attachment).toBytes();
-        return new Frame.Models(book.models().digestFor(peer), ByteBuffer.wrap(disk));
+        return new MembershipFrame.Models(book.models().digestFor(peer), ByteBuffer.wrap(disk));
     }
 
     /** @param message {@link DiskMessage#NONE} unless it is from a member. @param differs whether the peer's list still differs */
     private record Taken(DiskMessage message, boolean differs) {}
 
     private Taken take(PeerConnection peer, Frame frame) {
-        if (!(frame instanceof Frame.Models news)) {
+        if (!(frame instanceof MembershipFrame.Models news)) {
             throw new MalformedException("frame " + frame.type() + " tells no models");
         }
         boolean differs = !news.digest().equals(book.models().digestFor(peer));

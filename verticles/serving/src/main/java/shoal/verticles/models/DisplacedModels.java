@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -12,7 +14,6 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Survey;
-import shoal.codec.wire.Frame;
 import shoal.verticles.membership.ModelListRecord;
 
 /**
@@ -79,7 +80,7 @@ public final class DisplacedModels {
     static ModelFiles withLastProjector(ModelsContext host, ModelFiles earlier, ModelFiles now) {
         boolean stays = now.projector() == null
                 && now.root().equals(earlier.root())
-                && earlier.projector() instanceof Frame.FileEntry projector
+                && earlier.projector() instanceof FileEntry projector
                 && !host.disk().hasOriginal(projector.piecesRoot())
                 && DiskReport.cover(
                         host.bus().await(host.bus().clusterState(false)).survey(host.list()).machines().stream()

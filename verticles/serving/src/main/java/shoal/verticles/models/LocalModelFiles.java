@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -32,7 +34,6 @@ import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -233,11 +234,11 @@ final class LocalModelFiles {
     }
 
     /** Serves a file or a set where it lies, as {@code file}. */
-    Frame.FileEntry serve(String name, String file, List<Path> parts) throws IOException {
+    FileEntry serve(String name, String file, List<Path> parts) throws IOException {
         return serve(name, file, parts, _ -> {});
     }
 
-    Frame.FileEntry serve(String name, String file, List<Path> parts, Consumer<Progress> progress) throws IOException {
+    FileEntry serve(String name, String file, List<Path> parts, Consumer<Progress> progress) throws IOException {
         // Sets are joined only in the folders that the piece server watches.
         List<Path> places = partsOf(
                 parts.size() == 1
@@ -252,7 +253,7 @@ final class LocalModelFiles {
     }
 
     /** Describes a file that {@code up} has linked; empty until the piece server has hashed it. */
-    Optional<Frame.FileEntry> named(String name, String file) throws IOException {
+    Optional<FileEntry> named(String name, String file) throws IOException {
         List<Path> parts = partsOf(book.namedLinks().resolve(file));
         List<String> whole = store.list().stream()
                 .filter(StoredFile::isWhole)
@@ -264,7 +265,7 @@ final class LocalModelFiles {
                 : Optional.empty();
     }
 
-    private Frame.FileEntry adopt(
+    private FileEntry adopt(
             String name, String file, List<Path> places, List<Path> parts, Consumer<Progress> progress)
             throws IOException {
         var hashed = new ArrayList<Metainfo>();
@@ -297,8 +298,8 @@ final class LocalModelFiles {
         return entryOf(whole);
     }
 
-    static Frame.FileEntry entryOf(Metainfo file) {
-        return new Frame.FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length());
+    static FileEntry entryOf(Metainfo file) {
+        return new FileEntry(file.infoHash().hash(), file.piecesRoot(), file.name(), file.length());
     }
 
     /** Serves a file again that the store has forgotten, as when {@code up} no longer links the original of a copy. */
@@ -329,7 +330,7 @@ final class LocalModelFiles {
     }
 
     /** The size of the changed file behind the link of {@code up}, until it is hashed and listed in place of these weights; 0 if it is cut short. */
-    long unhashedBytes(Frame.FileEntry weights) {
+    long unhashedBytes(FileEntry weights) {
         Path link = book.namedLinks().resolve(weights.name());
         try {
             // A repair may have begun a partial file of the old weights, which says nothing about the link.
@@ -544,7 +545,7 @@ final class LocalModelFiles {
     }
 
     /** @param header a file that has the model's header; of a set, the first */
-    static ModelFiles.Facts facts(Path header, Frame.FileEntry weights, boolean sees) throws IOException {
+    static ModelFiles.Facts facts(Path header, FileEntry weights, boolean sees) throws IOException {
         ModelFacts facts = ServedModel.cut(
                         header,
                         weights.name(),
@@ -566,8 +567,8 @@ final class LocalModelFiles {
     /** Describes a model that one machine keeps whole. */
     static ModelFiles whole(
             Path file,
-            Frame.FileEntry weights,
-            Frame.@Nullable FileEntry projector,
+            FileEntry weights,
+            @Nullable FileEntry projector,
             List<ModelFiles.Origin> origins,
             NodeId machine)
             throws IOException {

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Context;
 import java.io.IOException;
 import java.util.List;
@@ -15,7 +17,6 @@ import shoal.codec.models.MirrorController;
 import shoal.codec.models.MirrorController.Effect;
 import shoal.codec.models.MirrorController.Input;
 import shoal.codec.models.ModelFiles;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.driver.StateMachineDriver;
 
@@ -83,7 +84,7 @@ final class MirrorDriver {
                 context.executeBlocking(Executors.callable(() -> intent.mirror(mirrored)))
                         .onComplete(_ -> disks.spread());
             }
-            case Effect.Drop(ModelFiles files, List<Frame.FileEntry> surplus) ->
+            case Effect.Drop(ModelFiles files, List<FileEntry> surplus) ->
                 work(
                         () -> new Input.Dropped(files.root(), drop(files, surplus)),
                         new Input.Dropped(files.root(), false));
@@ -117,9 +118,9 @@ final class MirrorDriver {
         return new Input.Planned(shared.known(), now);
     }
 
-    private boolean drop(ModelFiles files, List<Frame.FileEntry> surplus) throws IOException {
+    private boolean drop(ModelFiles files, List<FileEntry> surplus) throws IOException {
         boolean hadIt = host.store().ownBytes(files.root()) > 0;
-        for (Frame.FileEntry file : surplus) {
+        for (FileEntry file : surplus) {
             if (keeper.isCopying(files.root()) || !host.store().evict(file.piecesRoot())) {
                 return false;
             }

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,7 +20,6 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.models.DiskReport;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.TransferMessage;
@@ -126,14 +127,14 @@ final class ModelShareFetch {
         }
         owedBytes = 0;
         // They are small, and no hub has them if the machine that made a copy is off.
-        for (Frame.FileEntry overlay : overlays()) {
+        for (FileEntry overlay : overlays()) {
             if (!ended
                     && host.book().right().includes(Right.COMPUTE)
                     && !host.disk().hasWhole(overlay.piecesRoot())) {
                 fetch(TransferMessage.FetchFile.of(overlay, new TransferMessage.Part.Whole()));
             }
         }
-        for (Frame.FileEntry file : files.all()) {
+        for (FileEntry file : files.all()) {
             if (!ended && isMirror.getAsBoolean() && !host.disk().hasWhole(file.piecesRoot())) {
                 // The room may have shrunk since the plan, and only a model that stays loaded may evict other files.
                 if (!isKept
@@ -148,7 +149,7 @@ final class ModelShareFetch {
         }
     }
 
-    private void copy(Frame.FileEntry file, BooleanSupplier isMirror) {
+    private void copy(FileEntry file, BooleanSupplier isMirror) {
         TransferMessage.FetchFile wish =
                 TransferMessage.FetchFile.copy(file, host.book().right() == Right.FILES);
         copying = wish;
@@ -175,7 +176,7 @@ final class ModelShareFetch {
     }
 
     /** Of all models with these weights. */
-    private List<Frame.FileEntry> overlays() {
+    private List<FileEntry> overlays() {
         return host.list().listed().stream()
                 .flatMap(entry -> Stream.ofNullable(entry.files()))
                 .filter(other -> other.root().equals(files.root()))

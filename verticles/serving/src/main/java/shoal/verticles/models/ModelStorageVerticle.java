@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -21,7 +23,6 @@ import shoal.codec.models.DiskMessage;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Survey;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -107,7 +108,7 @@ public final class ModelStorageVerticle extends VerticleBase {
     private void listen() {
         peers.onStream(
                 StreamKind.MODELS,
-                Frame.Delivery.class::isInstance,
+                MembershipFrame.Delivery.class::isInstance,
                 stream -> stream.onFrame(frame -> onThread(() -> deliveries.answer(stream.peer(), Delivery.of(frame)))
                         .onSuccess(answer -> stream.send(answer.toFrame()).onSuccess(_ -> stream.end()))
                         .onFailure(failure ->

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -25,7 +27,6 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.verticles.hub.DiskSpaceCheck;
@@ -324,7 +325,7 @@ final class PullTask {
         HeaderCheck.ofModel(header).forEach(pull::warn);
     }
 
-    private ModelFiles whole(Path path, Frame.@Nullable FileEntry projector, List<ModelFiles.Origin> parts)
+    private ModelFiles whole(Path path, @Nullable FileEntry projector, List<ModelFiles.Origin> parts)
             throws IOException {
         return LocalModelFiles.whole(
                 path,
@@ -338,18 +339,18 @@ final class PullTask {
         try (var remote = new RemoteGgufReader(host.variables(), parts, pull, Thread::sleep)) {
             var spread = new DistributedPull(host, pull, remote, parts, preview.header());
             List<ModelFiles.Share> shares = spread.plan(disks.survey());
-            Frame.FileEntry projector = projector(preview.header(), preview.path());
+            FileEntry projector = projector(preview.header(), preview.path());
             if (projector != null) {
                 shares = spread.plan(disks.survey()); // It has taken some of the room.
             }
             StoredFile kept = spread.hash(file, shares);
-            Frame.FileEntry weights = LocalModelFiles.entryOf(kept.metainfo());
+            FileEntry weights = LocalModelFiles.entryOf(kept.metainfo());
             return new ModelFiles(
                     weights, projector, LocalModelFiles.facts(kept.path(), weights, projector != null), parts, shares);
         }
     }
 
-    private Frame.@Nullable FileEntry projector(Gguf header, Path model) throws IOException {
+    private @Nullable FileEntry projector(Gguf header, Path model) throws IOException {
         PictureInput input = PictureInput.of(header);
         List<Path> candidates = input.kind() == null ? List.of() : resolver.projectors(name.typed(), model);
         if (!candidates.isEmpty()

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -17,7 +19,6 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.models.ModelEntry;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
-import shoal.codec.wire.Frame;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.ModelListRecord;
@@ -116,7 +117,7 @@ public record SwarmSwitch(Path store) {
                 : new SwarmStore(store).ownModels().listed().stream();
         Set<Hash256> staying = listed.flatMap(entry -> Stream.ofNullable(entry.files()))
                 .flatMap(files -> files.all().stream())
-                .map(Frame.FileEntry::piecesRoot)
+                .map(FileEntry::piecesRoot)
                 .collect(Collectors.toSet());
         var claims = new PersistentJsonList<>(claimsFile(), LocalModelFiles.Claim[].class);
         boolean hasMoved = false;

@@ -1,5 +1,7 @@
 package shoal.verticles.prefix;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.WorkerExecutor;
@@ -25,7 +27,6 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.prefix.KvMessage;
 import shoal.codec.prefix.PageMessage;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerNetwork;
@@ -270,7 +271,7 @@ final class KvPageTransferHandler {
                         fill(missing, MemorySegment.ofBuffer(((PageMessage.Bytes) PageMessage.of(frame)).next()));
                         advanced.run();
                     } catch (RuntimeException wrong) {
-                        whole.tryFail(frame instanceof Frame.Refused refusal ? refusal.message() : wrong.getMessage());
+                        whole.tryFail(frame instanceof ConnectionFrame.Refused refusal ? refusal.message() : wrong.getMessage());
                     }
                 });
         return whole.future();

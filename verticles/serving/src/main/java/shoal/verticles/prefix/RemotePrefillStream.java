@@ -1,5 +1,7 @@
 package shoal.verticles.prefix;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.util.concurrent.BlockingQueue;
@@ -40,7 +42,7 @@ final class RemotePrefillStream implements AutoCloseable {
     }
 
     private void broken(String why) {
-        heard.add(new Frame.Refused(ErrorCode.LOST, Bounds.abridge(why, Frame.MAX_MESSAGE_CHARACTERS)));
+        heard.add(new ConnectionFrame.Refused(ErrorCode.LOST, Bounds.abridge(why, Frame.MAX_MESSAGE_CHARACTERS)));
     }
 
     private void onStream(Consumer<FrameStream> action) {
@@ -75,7 +77,7 @@ final class RemotePrefillStream implements AutoCloseable {
                 throw new CancellationException();
             }
         }
-        if (frame instanceof Frame.Refused refusal) {
+        if (frame instanceof ConnectionFrame.Refused refusal) {
             throw new IOException(refusal.message());
         }
         PrefillMessage message = PrefillMessage.of(frame);

@@ -1,5 +1,11 @@
 package shoal.verticles.projector;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.WorkerExecutor;
@@ -30,7 +36,7 @@ import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.StoredFile;
 
 /**
- * Answers {@link Frame.EncodePicture}. The projector is fetched for the first image, and is mapped only while it runs. It has
+ * Answers {@link EmbeddingFrame.EncodePicture}. The projector is fetched for the first image, and is mapped only while it runs. It has
  * threads of its own, so that other answers go on during the seconds or minutes that an image takes.
  */
 public final class ProjectorVerticle extends VerticleBase {
@@ -70,7 +76,7 @@ public final class ProjectorVerticle extends VerticleBase {
                         stream.refuse(ErrorCode.NOT_ALLOWED, "only coordinators of this cluster may send pictures");
                     } else if (waiting >= MAX_WAITING) {
                         stream.refuse(ErrorCode.BUSY, MAX_WAITING + " pictures wait here already; ask again later");
-                    } else if (frame instanceof Frame.EncodePicture image) {
+                    } else if (frame instanceof EmbeddingFrame.EncodePicture image) {
                         answer(stream, image, worker);
                     } else {
                         stream.refuse(ErrorCode.UNSUPPORTED, "a node takes ENCODE_PICTURE here, not " + frame.type());
@@ -85,14 +91,14 @@ public final class ProjectorVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    private void answer(FrameStream stream, Frame.EncodePicture image, WorkerExecutor worker) {
+    private void answer(FrameStream stream, EmbeddingFrame.EncodePicture image, WorkerExecutor worker) {
         var gone = new AtomicBoolean();
         stream.onClose(() -> gone.set(true)).onEnd(() -> gone.set(true));
         waiting++;
         var running = new AtomicReference<@Nullable Projector>();
         long timer = vertx.setPeriodic(PROGRESS_MILLIS, _ -> {
             if (running.get() instanceof Projector projector) {
-                stream.send(new Frame.Refused(ErrorCode.WAITING, String.valueOf((int) (100 * projector.progress()))));
+                stream.send(new ConnectionFrame.Refused(ErrorCode.WAITING, String.valueOf((int) (100 * projector.progress()))));
             }
         });
         bring(image.projector())
@@ -109,7 +115,7 @@ public final class ProjectorVerticle extends VerticleBase {
                 });
     }
 
-    private Future<Path> bring(Frame.FileEntry file) {
+    private Future<Path> bring(FileEntry file) {
         if (profile.torrent().enabled()) {
             return AuxiliaryFileFetch.whole(bus, file);
         }
@@ -125,7 +131,7 @@ public final class ProjectorVerticle extends VerticleBase {
         });
     }
 
-    private float[] encode(Path path, Frame.EncodePicture image, Consumer<Projector> opened, BooleanSupplier cancelled)
+    private float[] encode(Path path, EmbeddingFrame.EncodePicture image, Consumer<Projector> opened, BooleanSupplier cancelled)
             throws IOException {
         long begun = System.nanoTime();
         try (ModelFile file = ModelFile.open(path);
@@ -144,12 +150,12 @@ public final class ProjectorVerticle extends VerticleBase {
     }
 
     private static Future<Void> send(FrameStream stream, float[] vectors, int from) {
-        int count = Math.min(vectors.length - from, Frame.PictureVectors.MAX_BYTES / Float.BYTES);
+        int count = Math.min(vectors.length - from, EmbeddingFrame.PictureVectors.MAX_BYTES / Float.BYTES);
         if (count == 0) {
             return stream.end();
         }
 
-        return stream.send(new Frame.PictureVectors(Frame.floats(vectors, from, count)))
+        return stream.send(new EmbeddingFrame.PictureVectors(Frame.floats(vectors, from, count)))
                 .compose(_ -> send(stream, vectors, from + count));
     }
 }

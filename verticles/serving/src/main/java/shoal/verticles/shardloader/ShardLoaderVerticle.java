@@ -1,5 +1,9 @@
 package shoal.verticles.shardloader;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -36,7 +40,6 @@ import shoal.codec.gguf.ShardKeys;
 import shoal.codec.gguf.TensorPlaces;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.AuxiliaryFileFetch;
@@ -476,10 +479,10 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     + name + ". Copy it into the rendezvous's seed directory."));
         }
         return endpoint.connect(bootstrap.get(index))
-                .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))
+                .compose(peer -> peer.ask(StreamKind.PIECES, new PieceFrame.ListFiles(), ASK_TIMEOUT))
                 .compose(frame -> {
-                    if (frame instanceof Frame.FileList(var files)) {
-                        for (Frame.FileEntry file : files) {
+                    if (frame instanceof PieceFrame.FileList(var files)) {
+                        for (FileEntry file : files) {
                             if (file.name().equals(name)) {
                                 return Future.succeededFuture(file.piecesRoot());
                             }
@@ -533,7 +536,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
                     if (command.layers() == null) { // Only now is it known that a whole file is computed with.
                         store.integrity().use(file.piecesRoot(), file.verified());
                     }
-                    for (Frame.FileEntry overlay : command.overlays().all()) {
+                    for (FileEntry overlay : command.overlays().all()) {
                         if (store.find(overlay.piecesRoot()).orElse(null) instanceof StoredFile whole) {
                             store.integrity().use(whole.piecesRoot(), whole.verified());
                         }
@@ -588,7 +591,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
         vertx.executeBlocking(
                         () -> {
                             store.hold(file.piecesRoot(), holder);
-                            for (Frame.FileEntry overlay : command.overlays().all()) {
+                            for (FileEntry overlay : command.overlays().all()) {
                                 store.hold(overlay.piecesRoot(), holder);
                             }
                             return null;

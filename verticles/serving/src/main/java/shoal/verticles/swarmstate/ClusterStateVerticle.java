@@ -1,5 +1,9 @@
 package shoal.verticles.swarmstate;
 
+import shoal.codec.wire.DhtFrame;
+
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -68,7 +72,7 @@ public final class ClusterStateVerticle extends VerticleBase {
                 look -> later(() -> look).compose(this::look).compose(_ -> later(this::clusterState)));
         peers.onStream(
                 StreamKind.MEMBERS,
-                Frame.Residency.class::isInstance,
+                MembershipFrame.Residency.class::isInstance,
                 stream -> stream.onFrame(frame -> answer(stream, frame)));
         peers.onPeer(this::stirred);
         peers.onPeerLost(this::stirred);
@@ -148,10 +152,10 @@ public final class ClusterStateVerticle extends VerticleBase {
     }
 
     private Report heard(PeerConnection from, Frame frame) {
-        Report report = Report.of((Frame.Residency) frame);
+        Report report = Report.of((MembershipFrame.Residency) frame);
         if (from.right() == Right.COORDINATE) {
             bus.tell(BusAddresses.RUNNERS, report.runners());
-            ClusterSummary summary = Report.summaryOf((Frame.Residency) frame);
+            ClusterSummary summary = Report.summaryOf((MembershipFrame.Residency) frame);
             context.runOnContext(_ -> residency.hear(from.id(), summary, StateMachineDriver.nowNanos()));
         }
         feed(new ResidencyInput.Heard(from.id(), report));
@@ -193,7 +197,7 @@ public final class ClusterStateVerticle extends VerticleBase {
     }
 
     private void ping(PeerConnection peer) {
-        peer.ask(StreamKind.DHT, new Frame.Ping(), ASK_TIMEOUT)
+        peer.ask(StreamKind.DHT, new DhtFrame.Ping(), ASK_TIMEOUT)
                 .onSuccess(_ -> feed(new ResidencyInput.Answered(peer.id())));
     }
 }

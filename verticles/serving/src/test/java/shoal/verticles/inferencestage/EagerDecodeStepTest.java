@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -30,7 +32,6 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
@@ -111,7 +112,7 @@ class EagerDecodeStepTest {
                 early.follow(
                         head,
                         _ -> slice,
-                        List.of(new Frame.SampledToken(1, position + 1, 11, 0, List.of(), SamplingState.START)));
+                        List.of(new SessionToken(1, position + 1, 11, 0, List.of(), SamplingState.START)));
                 early.advance();
             }
             early.undo();

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -162,22 +164,22 @@ class EarlyStageTest {
                 false);
     }
 
-    private static Frame.TokenBatch batch(Epoch epoch, int number, Slice slice, List<Integer> tokens) {
-        return new Frame.TokenBatch(new BatchHead(PIPELINE, epoch, number, 0, 0, List.of(slice)), tokens);
+    private static BatchFrame.TokenBatch batch(Epoch epoch, int number, Slice slice, List<Integer> tokens) {
+        return new BatchFrame.TokenBatch(new BatchHead(PIPELINE, epoch, number, 0, 0, List.of(slice)), tokens);
     }
 
     /** Numbers of micro-batches count on through all epochs. */
-    private static Frame.TokenBatch part(Epoch epoch, int number) {
+    private static BatchFrame.TokenBatch part(Epoch epoch, int number) {
         Slice slice = PARTS.get(number % PARTS.size());
         return batch(epoch, number, slice, PROMPT.subList(slice.firstPosition(), slice.end()));
     }
 
-    private static Frame.OpenSequence greedy(Epoch epoch) {
-        return new Frame.OpenSequence(PIPELINE, epoch, 0, SESSION, PROMPT.size(), SamplingState.START, Sampling.GREEDY);
+    private static BatchFrame.OpenSequence greedy(Epoch epoch) {
+        return new BatchFrame.OpenSequence(PIPELINE, epoch, 0, SESSION, PROMPT.size(), SamplingState.START, Sampling.GREEDY);
     }
 
     private static int sampled(Frame frame) {
-        return ((Frame.TokensSampled) frame).tokens().getFirst().token();
+        return ((BatchFrame.TokensSampled) frame).tokens().getFirst().token();
     }
 
     /** What a stage says that has all layers from the beginning. */
@@ -350,7 +352,7 @@ class EarlyStageTest {
     }
 
     private static int number(Frame frame) {
-        return ((Frame.TokensSampled) frame).microBatch();
+        return ((BatchFrame.TokensSampled) frame).microBatch();
     }
 
     @Test
@@ -425,7 +427,7 @@ class EarlyStageTest {
             file.comeWhole();
             for (int number = 0; number < PARTS.size(); number++) {
                 Frame frame = heard.poll(20, TimeUnit.SECONDS);
-                assertTrue(frame instanceof Frame.TokensSampled, () -> "heard " + frame);
+                assertTrue(frame instanceof BatchFrame.TokensSampled, () -> "heard " + frame);
                 assertEquals(number, number(frame));
                 if (number + 1 == PARTS.size()) {
                     assertEquals(undisturbed().getFirst(), sampled(frame));
@@ -435,8 +437,8 @@ class EarlyStageTest {
         } else {
             file.neverCome("nobody has the rest of it");
             Frame frame = heard.poll(20, TimeUnit.SECONDS);
-            assertTrue(frame instanceof Frame.StageFailed, () -> "heard " + frame);
-            var failed = (Frame.StageFailed) frame;
+            assertTrue(frame instanceof BatchFrame.StageFailed, () -> "heard " + frame);
+            var failed = (BatchFrame.StageFailed) frame;
             assertEquals(ErrorCode.LOST, failed.code());
             assertEquals("layers 0-7 did not come: nobody has the rest of it", failed.message());
             assertTrue(assertThrows(java.util.concurrent.CompletionException.class, () -> await(opening))

@@ -1,5 +1,9 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -42,7 +46,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.prefix.KvBackupIndex;
 import shoal.codec.prefix.KvBackupSource;
 import shoal.codec.prefix.KvMessage;
-import shoal.codec.wire.Frame;
 import shoal.verticles.TinyModels;
 
 /** What a node that stands by keeps of another one's keys and values, and what it refuses. */
@@ -92,8 +95,8 @@ class KvBackupStoreTest {
         }
     }
 
-    private static Frame.KeyValues frame(long session, int first, int positions, byte[] pages) {
-        return new Frame.KeyValues(7, Hash256.ZERO, LAYERS, session, first, positions, "order", ByteBuffer.wrap(pages));
+    private static KvCacheFrame.KeyValues frame(long session, int first, int positions, byte[] pages) {
+        return new KvCacheFrame.KeyValues(7, Hash256.ZERO, LAYERS, session, first, positions, "order", ByteBuffer.wrap(pages));
     }
 
     private static SequenceMemory take(
@@ -167,9 +170,9 @@ class KvBackupStoreTest {
             shelf.put(stage, SENDER, frame(5, 0, 32, bytes(memory, 0, 32)));
             shelf.put(stage, SENDER, frame(5, 48, 16, bytes(memory, 48, 16)));
             assertEquals(Map.of(5L, 32), shelf.held(7, stage, SENDER::equals).positions());
-            shelf.release(new Frame.Release(8, 0, List.of(5L)), SENDER::equals);
+            shelf.release(new BatchFrame.Release(8, 0, List.of(5L)), SENDER::equals);
             assertEquals(Map.of(5L, 32), shelf.held(7, stage, SENDER::equals).positions(), "another pipeline's");
-            shelf.release(new Frame.Release(7, 0, List.of(5L)), SENDER::equals);
+            shelf.release(new BatchFrame.Release(7, 0, List.of(5L)), SENDER::equals);
             assertEquals(Map.of(), shelf.held(7, stage, SENDER::equals).positions());
             assertEquals(0, shelf.sizeBytes());
         }
@@ -230,7 +233,7 @@ class KvBackupStoreTest {
             var state = new byte[(int) recurrent.memory().snapshotBytes()];
             new Random(1).nextBytes(state);
             int half = state.length / 2;
-            BiFunction<Integer, Integer, Frame.SnapshotPart> part = (length, offset) -> new Frame.SnapshotPart(
+            BiFunction<Integer, Integer, KvCacheFrame.SnapshotPart> part = (length, offset) -> new KvCacheFrame.SnapshotPart(
                     7,
                     Hash256.ZERO,
                     layer,

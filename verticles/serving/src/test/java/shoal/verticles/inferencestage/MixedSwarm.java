@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import static java.lang.foreign.ValueLayout.JAVA_SHORT_UNALIGNED;
 
 import java.lang.foreign.Arena;
@@ -349,11 +351,11 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
 
     private void send(NodeId node, Frame frame) {
         for (Frame next = frame; next != null; ) {
-            next = next instanceof Frame.Release release ? release(node, release) : take(next);
+            next = next instanceof BatchFrame.Release release ? release(node, release) : take(next);
         }
     }
 
-    private @Nullable Frame release(NodeId node, Frame.Release release) {
+    private @Nullable Frame release(NodeId node, BatchFrame.Release release) {
         open.forEach((place, stage) -> {
             if (place.node.equals(node)) {
                 stage.release(release);
@@ -365,18 +367,18 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
     /** Returns what goes on to the next stage. */
     private @Nullable Frame take(Frame frame) {
         return switch (frame) {
-            case Frame.TokenBatch batch -> made(0, stages.getFirst().run(tasks.getFirst(), batch));
-            case Frame.Activation batch -> {
+            case BatchFrame.TokenBatch batch -> made(0, stages.getFirst().run(tasks.getFirst(), batch));
+            case BatchFrame.Activation batch -> {
                 int stage = batch.head().stage();
                 yield made(stage, stages.get(stage).run(tasks.get(stage), batch));
             }
-            case Frame.Replay(var head) ->
+            case BatchFrame.Replay(var head) ->
                 made(head.stage(), stages.get(head.stage()).replay(tasks.get(head.stage()), head));
-            case Frame.OpenSequence sequence -> {
+            case BatchFrame.OpenSequence sequence -> {
                 stages.getLast().open(sequence);
                 yield null;
             }
-            case Frame.SequenceTokens known -> {
+            case BatchFrame.SequenceTokens known -> {
                 stages.getLast().learn(known);
                 yield null;
             }

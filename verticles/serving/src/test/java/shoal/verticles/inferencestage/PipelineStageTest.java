@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.SessionToken;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -39,7 +41,6 @@ import shoal.bridge.model.text.Tokenizers;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 
 /** The scheduler over real layers in one thread: each of many generations says what it says alone, whoever takes over meanwhile. */
@@ -217,7 +218,7 @@ class PipelineStageTest {
         }
     }
 
-    private static void assertScores(List<Integer> prompt, List<Frame.SampledToken> scores) {
+    private static void assertScores(List<Integer> prompt, List<SessionToken> scores) {
         assertEquals(prompt.size() - 1, scores.size());
         try (Stage whole = Architectures.open(
                         file, new LayerRange(0, LAYERS - 1), new StageSettings(kernels, 512, CacheType.F16));
@@ -233,7 +234,7 @@ class PipelineStageTest {
                 var weights = IntStream.range(from, from + whole.outputWidth())
                         .mapToDouble(at -> Math.exp(logits[at]))
                         .summaryStatistics();
-                Frame.SampledToken score = scores.get(row);
+                SessionToken score = scores.get(row);
                 assertEquals(
                         logits[from + prompt.get(row + 1)] - Math.log(weights.getSum()), score.logProbability(), 1e-4);
                 assertEquals(

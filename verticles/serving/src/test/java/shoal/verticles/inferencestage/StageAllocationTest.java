@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -72,7 +74,7 @@ class StageAllocationTest {
             tasks[1] = task(1, back);
             first.join(Epoch.FIRST);
             last.join(Epoch.FIRST);
-            last.open(new Frame.OpenSequence(7, Epoch.FIRST, 1, SESSION, 1, SamplingState.START, Sampling.GREEDY));
+            last.open(new BatchFrame.OpenSequence(7, Epoch.FIRST, 1, SESSION, 1, SamplingState.START, Sampling.GREEDY));
             var threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
             generate(first, last, 0, threads);
             compute(front, threads);
@@ -139,13 +141,13 @@ class StageAllocationTest {
         for (int i = 0; i < TOKENS; i++) {
             var slices = List.of(new Slice(SESSION, i % (CONTEXT - 1), 1, true));
             var head = new BatchHead(7, Epoch.FIRST, begin + i, 0, 1, slices);
-            var batch = new Frame.TokenBatch(head, List.of(i % 200));
+            var batch = new BatchFrame.TokenBatch(head, List.of(i % 200));
             long before = threads.getCurrentThreadAllocatedBytes();
             @Nullable Frame between = first.run(tasks[0], batch);
             long middle = threads.getCurrentThreadAllocatedBytes();
-            var activation = assertInstanceOf(Frame.Activation.class, between);
+            var activation = assertInstanceOf(BatchFrame.Activation.class, between);
             long again = threads.getCurrentThreadAllocatedBytes();
-            assertInstanceOf(Frame.TokensSampled.class, last.run(tasks[1], activation));
+            assertInstanceOf(BatchFrame.TokensSampled.class, last.run(tasks[1], activation));
             bytes[0] += middle - before;
             bytes[1] += threads.getCurrentThreadAllocatedBytes() - again;
             first.rows().giveBack(activation.values());

@@ -1,5 +1,11 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
+import shoal.codec.wire.StopReason;
+
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -209,11 +215,11 @@ final class StageLoop implements AutoCloseable {
     private void carryOut(Effect effect) {
         switch (effect) {
             case Effect.Send(Frame frame) -> take(0, frame);
-            case Effect.SendAgain(Frame.Replay replay) -> {
+            case Effect.SendAgain(BatchFrame.Replay replay) -> {
                 replayed++;
                 take(replay.head().stage(), replay);
             }
-            case Effect.Release(Frame.Release release) -> {
+            case Effect.Release(BatchFrame.Release release) -> {
                 for (PipelineStage stage : stages) {
                     stage.release(release);
                 }
@@ -223,7 +229,7 @@ final class StageLoop implements AutoCloseable {
                 said.get(emit.session()).add(emit.token());
                 lastLogProbability = emit.logProbability();
             }
-            case Effect.Finish(long session, Frame.StopReason reason) -> ended.put(session, reason.name());
+            case Effect.Finish(long session, StopReason reason) -> ended.put(session, reason.name());
             case Effect.Fail fail when mayFail -> ended.put(fail.session(), fail.message());
             case Effect.Fail fail -> throw new AssertionError(fail.toString());
             case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
@@ -241,7 +247,7 @@ final class StageLoop implements AutoCloseable {
 
     private void take(int stage, Frame frame) {
         Frame result = switch (frame) {
-            case Frame.TokenBatch batch -> {
+            case BatchFrame.TokenBatch batch -> {
                 BatchHead head = batch.head();
                 sliced = Math.max(sliced, head.slices().size());
                 unverified = Math.max(unverified, head.slices().getFirst().unverified());
@@ -250,16 +256,16 @@ final class StageLoop implements AutoCloseable {
                         .sum();
                 yield stages[stage].run(task(stage), batch);
             }
-            case Frame.Activation batch -> stages[stage].run(task(stage), batch);
-            case Frame.Replay(BatchHead head) -> stages[stage].replay(task(stage), head);
-            case Frame.OpenSequence open -> {
+            case BatchFrame.Activation batch -> stages[stage].run(task(stage), batch);
+            case BatchFrame.Replay(BatchHead head) -> stages[stage].replay(task(stage), head);
+            case BatchFrame.OpenSequence open -> {
                 if (stage + 1 < layers.size()) {
                     yield open.next();
                 }
                 stages[stage].open(open);
                 yield null;
             }
-            case Frame.SequenceTokens tokens -> {
+            case BatchFrame.SequenceTokens tokens -> {
                 if (stage + 1 < layers.size()) {
                     yield tokens.next();
                 }
@@ -270,8 +276,8 @@ final class StageLoop implements AutoCloseable {
         };
         switch (result) {
             case null -> {}
-            case Frame.TokensSampled sampled -> inputs.add(new Input.Done(timed(sampled)));
-            case Frame.StageFailed failed -> {
+            case BatchFrame.TokensSampled sampled -> inputs.add(new Input.Done(timed(sampled)));
+            case BatchFrame.StageFailed failed -> {
                 failures++;
                 if (failed.code() == ErrorCode.WAITING) {
                     deferrals.add(stages[stage]
@@ -283,7 +289,7 @@ final class StageLoop implements AutoCloseable {
             }
             default -> take(stage + 1, result);
         }
-        if (result instanceof Frame.Activation sent) {
+        if (result instanceof BatchFrame.Activation sent) {
             stages[stage].rows().giveBack(sent.values());
         }
         // The coordinator's answer comes after none, one or two layers, or late.
@@ -306,9 +312,9 @@ final class StageLoop implements AutoCloseable {
     private void shelve(int stage, Frame frame) {
         var sender = new NodeId(Hash256.ZERO);
         switch (frame) {
-            case Frame.SnapshotPart part -> shelves[stage].put(layers.get(stage), sender, part);
-            case Frame.KeyValues pages -> shelves[stage].put(layers.get(stage), sender, pages);
-            case Frame.Release release -> shelves[stage].release(release, sender::equals);
+            case KvCacheFrame.SnapshotPart part -> shelves[stage].put(layers.get(stage), sender, part);
+            case KvCacheFrame.KeyValues pages -> shelves[stage].put(layers.get(stage), sender, pages);
+            case BatchFrame.Release release -> shelves[stage].release(release, sender::equals);
             default ->
                 shelves[stage].begin(
                         layers.get(stage),
@@ -319,9 +325,9 @@ final class StageLoop implements AutoCloseable {
     }
 
     /** By the loop's clock, not by this machine's: whether drafts are worth while depends on it. */
-    private static Frame.TokensSampled timed(Frame.TokensSampled frame) {
+    private static BatchFrame.TokensSampled timed(BatchFrame.TokensSampled frame) {
         List<Integer> busy = Collections.nCopies(frame.busyMicros().size(), BUSY_MICROS);
-        return new Frame.TokensSampled(
+        return new BatchFrame.TokensSampled(
                 frame.pipeline(), frame.epoch(), frame.microBatch(), busy, frame.tokens(), frame.guesses());
     }
 

@@ -1,5 +1,15 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.ExpertFrame;
+
+import shoal.codec.wire.KvCacheFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -141,8 +151,8 @@ class StageNodeTest {
             var answers = new LinkedBlockingQueue<Frame>();
             streamFrom(sender)
                     .onFrame(answers::add)
-                    .send(List.of(frame, new Frame.EmbedFailed(PIPELINE, Epoch.FIRST, 0, ErrorCode.BUSY, "")));
-            return assertInstanceOf(Frame.Refused.class, answers.poll(60, TimeUnit.SECONDS))
+                    .send(List.of(frame, new EmbeddingFrame.EmbedFailed(PIPELINE, Epoch.FIRST, 0, ErrorCode.BUSY, "")));
+            return assertInstanceOf(ConnectionFrame.Refused.class, answers.poll(60, TimeUnit.SECONDS))
                     .code();
         }
     }
@@ -180,8 +190,8 @@ class StageNodeTest {
                 PIPELINE, Epoch.FIRST, number, stage, 1, List.of(new Slice(SESSION, position, count, true)));
     }
 
-    private static Frame.OpenSequence open(int stage) {
-        return new Frame.OpenSequence(PIPELINE, Epoch.FIRST, stage, SESSION, 1, SamplingState.START, Sampling.GREEDY);
+    private static BatchFrame.OpenSequence open(int stage) {
+        return new BatchFrame.OpenSequence(PIPELINE, Epoch.FIRST, stage, SESSION, 1, SamplingState.START, Sampling.GREEDY);
     }
 
     /** What the coordinator hears of these tokens. */
@@ -189,26 +199,26 @@ class StageNodeTest {
         first.streamFrom(coordinator)
                 .send(List.of(
                         open(0),
-                        new Frame.TokenBatch(
+                        new BatchFrame.TokenBatch(
                                 head(microBatches++, 0, position, count), Collections.nCopies(count, token))));
         return heard.poll(60, TimeUnit.SECONDS);
     }
 
-    private Frame.Activation rows() {
+    private BatchFrame.Activation rows() {
         int width = last.host.find(Hash256.ZERO, LAYERS.get(1)).inputWidth();
-        return new Frame.Activation(
+        return new BatchFrame.Activation(
                 head(9, 1, 0, 1), ActivationType.F32, width, List.of(), ByteBuffer.allocate(width * Float.BYTES));
     }
 
-    private static Frame.Embed texts(int stage) {
-        return new Frame.Embed(
+    private static EmbeddingFrame.Embed texts(int stage) {
+        return new EmbeddingFrame.Embed(
                 new TextBatchHead(PIPELINE, Epoch.FIRST, 0, stage, List.of(1), 0, false), ByteBuffer.allocate(4));
     }
 
     @Test
     void workIsTakenOnlyFromTheCoordinatorAndTheStageBefore() throws Exception {
         List<Frame> ofStageBefore = List.of(
-                rows(), texts(1), open(1), new Frame.SequenceTokens(PIPELINE, Epoch.FIRST, 1, SESSION, 0, List.of(1)));
+                rows(), texts(1), open(1), new BatchFrame.SequenceTokens(PIPELINE, Epoch.FIRST, 1, SESSION, 0, List.of(1)));
         for (Frame frame : ofStageBefore) {
             assertEquals(
                     ErrorCode.NOT_ALLOWED,
@@ -216,9 +226,9 @@ class StageNodeTest {
                     frame.type().name());
         }
         List<Frame> ofCoordinator = List.of(
-                new Frame.Barrier(PIPELINE, Epoch.FIRST, 1, 0),
-                new Frame.CopyTo(PIPELINE, Epoch.FIRST, 1, stranger.contact()),
-                new Frame.ExpertWish(PIPELINE, Epoch.FIRST, 1, List.of(), 0));
+                new BatchFrame.Barrier(PIPELINE, Epoch.FIRST, 1, 0),
+                new KvCacheFrame.CopyTo(PIPELINE, Epoch.FIRST, 1, stranger.contact()),
+                new ExpertFrame.ExpertWish(PIPELINE, Epoch.FIRST, 1, List.of(), 0));
         for (Frame frame : ofCoordinator) {
             assertEquals(
                     ErrorCode.NOT_ALLOWED,
@@ -227,23 +237,23 @@ class StageNodeTest {
         }
         for (Frame frame : List.of(
                 texts(0),
-                new Frame.Replay(head(9, 0, 0, 1)),
+                new BatchFrame.Replay(head(9, 0, 0, 1)),
                 open(0),
-                new Frame.TokenBatch(head(9, 0, 0, 1), List.of(1)),
-                new Frame.PictureRows(PIPELINE, Epoch.FIRST, 9, 0, 1, ByteBuffer.allocate(4)))) {
+                new BatchFrame.TokenBatch(head(9, 0, 0, 1), List.of(1)),
+                new EmbeddingFrame.PictureRows(PIPELINE, Epoch.FIRST, 9, 0, 1, ByteBuffer.allocate(4)))) {
             assertEquals(
                     ErrorCode.NOT_ALLOWED,
                     first.answerTo(last.endpoint, frame),
                     frame.type().name());
         }
-        assertInstanceOf(Frame.TokensSampled.class, compute(0, 2, 5));
+        assertInstanceOf(BatchFrame.TokensSampled.class, compute(0, 2, 5));
     }
 
     @Test
     void anOlderCoordinatorNamesNoSendersAndItsStagesWork() throws Exception {
         first.join(Epoch.FIRST, null);
         last.join(Epoch.FIRST, null);
-        assertInstanceOf(Frame.TokensSampled.class, compute(0, 2, 5));
+        assertInstanceOf(BatchFrame.TokensSampled.class, compute(0, 2, 5));
     }
 
     @Test
@@ -254,14 +264,14 @@ class StageNodeTest {
 
     @Test
     void onlyTheCoordinatorMakesAStageDropSequences() throws Exception {
-        var release = new Frame.Release(PIPELINE, 99, List.of(SESSION));
+        var release = new BatchFrame.Release(PIPELINE, 99, List.of(SESSION));
         compute(0, 2, 5);
         last.answerTo(first.endpoint, release);
-        assertInstanceOf(Frame.TokensSampled.class, compute(2, 1, 5));
+        assertInstanceOf(BatchFrame.TokensSampled.class, compute(2, 1, 5));
         last.answerTo(coordinator, release);
         assertEquals(
                 ErrorCode.NOT_FOUND,
-                assertInstanceOf(Frame.StageFailed.class, compute(3, 1, 5)).code());
+                assertInstanceOf(BatchFrame.StageFailed.class, compute(3, 1, 5)).code());
     }
 
     @Test
@@ -272,8 +282,8 @@ class StageNodeTest {
         spare.answerTo(stranger, pages(stage, SESSION + 1));
         spare.answerTo(first.endpoint, pages(stage, SESSION));
         spare.answerTo(first.endpoint, pages(stage, SESSION + 2));
-        spare.answerTo(stranger, new Frame.Release(PIPELINE, 99, List.of(SESSION)));
-        spare.answerTo(first.endpoint, new Frame.Release(PIPELINE, 99, List.of(SESSION + 2)));
+        spare.answerTo(stranger, new BatchFrame.Release(PIPELINE, 99, List.of(SESSION)));
+        spare.answerTo(first.endpoint, new BatchFrame.Release(PIPELINE, 99, List.of(SESSION + 2)));
         assertEquals(
                 Map.of(SESSION, 16),
                 spare.join(Epoch.FIRST, new Command.Senders(null, first.endpoint.nodeId()))
@@ -293,7 +303,7 @@ class StageNodeTest {
         List<Frame> frames = List.of(
                 pages(stage, SESSION),
                 pages(stage, SESSION + 1),
-                new Frame.Release(PIPELINE, 99, List.of(SESSION + 1)));
+                new BatchFrame.Release(PIPELINE, 99, List.of(SESSION + 1)));
         var sent = new HashSet<FrameType>();
         await(first.endpoint
                 .connect(spare.endpoint.contact())
@@ -342,12 +352,12 @@ class StageNodeTest {
                 new ProofMessage.AskTranscripts(coordinator.nodeId(), AuditCodec.read(AuditCodec.write(question)))));
     }
 
-    private Frame.KeyValues pages(Stage stage, long session) {
+    private KvCacheFrame.KeyValues pages(Stage stage, long session) {
         try (SequenceMemory memory = stage.openSequence();
                 Arena arena = Arena.ofConfined()) {
             var pages = KeyValuePages.in(
                     arena.allocate(KeyValuePages.sealedBytes(memory.shape(), 16), 64), memory.shape(), 0, 16);
-            return new Frame.KeyValues(
+            return new KvCacheFrame.KeyValues(
                     PIPELINE,
                     Hash256.ZERO,
                     stage.range(),
@@ -363,11 +373,11 @@ class StageNodeTest {
     void onlyASequenceThatIsTooLongFailsForItsContext() throws Exception {
         assertEquals(
                 ErrorCode.CONTEXT,
-                assertInstanceOf(Frame.StageFailed.class, compute(0, CONTEXT + 1, 5))
+                assertInstanceOf(BatchFrame.StageFailed.class, compute(0, CONTEXT + 1, 5))
                         .code());
         assertEquals(
                 ErrorCode.INTERNAL,
-                assertInstanceOf(Frame.StageFailed.class, compute(0, 1, 1_000_000))
+                assertInstanceOf(BatchFrame.StageFailed.class, compute(0, 1, 1_000_000))
                         .code());
     }
 

@@ -1,5 +1,7 @@
 package shoal.verticles.models;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
@@ -12,12 +14,11 @@ import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.models.Survey;
 import shoal.codec.swarm.Bitfield;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 
 class SurveyTest {
     private static final ModelFiles FILES = new ModelFiles(
-            new Frame.FileEntry(Hash256.ZERO, Hash256.ZERO, "m.gguf", 100),
+            new FileEntry(Hash256.ZERO, Hash256.ZERO, "m.gguf", 100),
             null,
             new ModelFiles.Facts("llama", "Q8_0", 8, 64, 512, "", List.of()),
             List.of(),

@@ -1,5 +1,9 @@
 package shoal.verticles.prefix;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -57,7 +61,6 @@ import shoal.codec.prefix.PrefixChoice;
 import shoal.codec.prefix.PrefixHeader;
 import shoal.codec.prefix.PrefixMessage;
 import shoal.codec.prefix.StateKind;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.StageMessage;
@@ -119,7 +122,7 @@ final class KvDiskCacheTest {
 
     private void start(Long quota) throws IOException {
         var files = new ModelFiles(
-                new Frame.FileEntry(Hash256.ZERO, KIND.model(), "m.gguf", 1),
+                new FileEntry(Hash256.ZERO, KIND.model(), "m.gguf", 1),
                 null,
                 new ModelFiles.Facts("llama", "", 2, 1, 8 * TURN, "", List.of()),
                 List.of(),
@@ -339,11 +342,11 @@ final class KvDiskCacheTest {
         book = new SwarmStore(laptop)
                 .admitted(
                         book.machine(),
-                        new Frame.Admitted(
+                        new MembershipFrame.Admitted(
                                 new Membership(1, member.id(), Right.COMPUTE)
                                         .sign(owner)
                                         .toBytes(),
-                                new Frame.RosterNews(
+                                new MembershipFrame.RosterNews(
                                         roster.toBytes(), Instant.now().getEpochSecond())));
         start(null);
         assertFalse(shelf.admits(KIND.model(), BACK));

@@ -1,5 +1,7 @@
 package shoal.verticles.torrent;
 
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -14,7 +16,6 @@ import shoal.codec.bittorrent.FileSpan;
 import shoal.codec.bittorrent.HashLayers;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.wire.Frame;
 import shoal.verticles.peer.PooledBuffer;
 import shoal.verticles.torrent.spi.SharedFile;
 
@@ -84,7 +85,7 @@ final class HeldFile implements SharedFile {
 
     @Override
     public Future<Void> upload(String taker, long offset, int size, Function<ByteBuffer, Future<Void>> send) {
-        if (offset < 0 || size < 1 || size > Frame.PieceData.MAX_DATA_BYTES || offset > metainfo.length() - size) {
+        if (offset < 0 || size < 1 || size > PieceFrame.PieceData.MAX_DATA_BYTES || offset > metainfo.length() - size) {
             return Future.failedFuture(size + " bytes at " + offset + " are not in " + metainfo.name());
         }
         return files.upload(

@@ -1,5 +1,7 @@
 package shoal.codec.dht;
 
+import shoal.codec.wire.DhtFrame;
+
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
@@ -51,13 +53,13 @@ public final class DhtFuzz implements Fuzzed {
     public List<byte[]> seeds() {
         SignedRecord record =
                 signed(new ProviderRecord(KEY, contact(2), new byte[4], EPOCH_SECONDS, EPOCH_SECONDS + 60));
-        byte[] nodes = message(ANSWER, new Frame.Nodes(List.of(contact(2), contact(3))));
-        byte[] providers = message(ANSWER, new Frame.Providers(List.of(record), List.of(contact(4))));
-        byte[] kept = message(ANSWER, new Frame.ProviderAdded(true));
+        byte[] nodes = message(ANSWER, new DhtFrame.Nodes(List.of(contact(2), contact(3))));
+        byte[] providers = message(ANSWER, new DhtFrame.Providers(List.of(record), List.of(contact(4))));
+        byte[] kept = message(ANSWER, new DhtFrame.ProviderAdded(true));
         return List.of(
                 Fuzzed.join(nodes, nodes, nodes, nodes, providers, providers, providers, providers, kept, kept),
-                Fuzzed.join(message(2, new Frame.Ping()), nodes, message(3, new Frame.FindNode(KEY))),
-                Fuzzed.join(message(2, new Frame.AddProvider(record)), message(3, new Frame.FindProviders(KEY))));
+                Fuzzed.join(message(2, new DhtFrame.Ping()), nodes, message(3, new DhtFrame.FindNode(KEY))),
+                Fuzzed.join(message(2, new DhtFrame.AddProvider(record)), message(3, new DhtFrame.FindProviders(KEY))));
     }
 
     @Override

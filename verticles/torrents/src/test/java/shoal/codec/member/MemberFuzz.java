@@ -1,5 +1,7 @@
 package shoal.codec.member;
 
+import shoal.codec.wire.MembershipFrame;
+
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
@@ -31,7 +33,7 @@ public final class MemberFuzz implements Fuzzed {
         return List.of(
                 seed('m', Frame.copy(Membership.proof(membership, machine, machine.id()))),
                 seed('r', Frame.copy(roster.sign(owner).content())),
-                seed('t', FrameEncoder.toBytes(new Frame.Redeem(ticket, "owner", 10, true, addresses))),
+                seed('t', FrameEncoder.toBytes(new MembershipFrame.Redeem(ticket, "owner", 10, true, addresses))),
                 seed(
                         'c',
                         Fuzzed.utf8(
@@ -68,7 +70,7 @@ public final class MemberFuzz implements Fuzzed {
 
     private void redeem(Frame frame) {
         try {
-            if (frame instanceof Frame.Redeem wish) {
+            if (frame instanceof MembershipFrame.Redeem wish) {
                 ledger.redeem(wish, machine.id(), roster, 1, 2);
             }
         } catch (NotAdmittedException declared) {

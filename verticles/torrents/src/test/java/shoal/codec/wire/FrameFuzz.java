@@ -55,7 +55,7 @@ public final class FrameFuzz implements Fuzzed {
 
     private static void take(Frame frame) {
         FrameEncoder.toBytes(frame); // A frame that was taken may be passed on.
-        if (frame instanceof Frame.AddProvider(SignedRecord record)) {
+        if (frame instanceof DhtFrame.AddProvider(SignedRecord record)) {
             record.isAuthentic();
         }
     }
@@ -97,10 +97,10 @@ public final class FrameFuzz implements Fuzzed {
         @Override
         public void read(byte[] input) {
             if (input.length > 0) {
-                Fuzzed.mayRefuse(() -> GroupCodec.read(new Frame.Group(ByteBuffer.wrap(input))));
-                Fuzzed.mayRefuse(() -> AuditCodec.read(new Frame.Audit(ByteBuffer.wrap(input))));
-                Fuzzed.mayRefuse(() -> PrefixMessage.of(new Frame.Prefix(ByteBuffer.wrap(input))));
-                Fuzzed.mayRefuse(() -> PrefillMessage.of(new Frame.Prefill(ByteBuffer.wrap(input))));
+                Fuzzed.mayRefuse(() -> GroupCodec.read(new BatchFrame.Group(ByteBuffer.wrap(input))));
+                Fuzzed.mayRefuse(() -> AuditCodec.read(new BatchFrame.Audit(ByteBuffer.wrap(input))));
+                Fuzzed.mayRefuse(() -> PrefixMessage.of(new KvCacheFrame.Prefix(ByteBuffer.wrap(input))));
+                Fuzzed.mayRefuse(() -> PrefillMessage.of(new KvCacheFrame.Prefill(ByteBuffer.wrap(input))));
             }
         }
     }

@@ -1,5 +1,7 @@
 package shoal.verticles.quic;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.netty.buffer.ByteBuf;
@@ -26,7 +28,7 @@ public final class RelayFuzz implements Fuzzed {
     private final Homes homes = new Homes();
     private final QuicEndpoint relay = homes.relay();
     private final DatagramSocket sender = new DatagramSocket(0, InetAddress.getLoopbackAddress());
-    private final Frame.RelayRegistered registered;
+    private final ConnectionFrame.RelayRegistered registered;
     private final Mark own;
     private final DatagramMac seal;
     private long counter;
@@ -36,9 +38,9 @@ public final class RelayFuzz implements Fuzzed {
         Promise<Frame> answer = Promise.promise();
         Homes.await(node.connect(relay.bound())).open(StreamKind.RELAY).onSuccess(stream -> {
             stream.onFrame(answer::tryComplete);
-            stream.send(new Frame.RelayRegister(Hash256.ZERO));
+            stream.send(new ConnectionFrame.RelayRegister(Hash256.ZERO));
         });
-        registered = (Frame.RelayRegistered) Homes.await(answer.future());
+        registered = (ConnectionFrame.RelayRegistered) Homes.await(answer.future());
         own = Mark.of(node.routing().id(), Hash256.ZERO);
         seal = new DatagramMac(registered.key());
     }

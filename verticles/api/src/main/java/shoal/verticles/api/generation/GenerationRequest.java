@@ -1,5 +1,9 @@
 package shoal.verticles.api.generation;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import static shoal.verticles.api.http.RequestFields.flag;
 import static shoal.verticles.api.http.RequestFields.isGiven;
 import static shoal.verticles.api.http.RequestFields.kind;
@@ -10,7 +14,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;
 import shoal.verticles.api.http.ApiException;
@@ -100,8 +103,8 @@ public record GenerationRequest(
                     name, name + " is " + kind(value) + ", it must be a count of tokens, or -1 for no limit");
         }
         return value.asDouble(0) < 0
-                ? Frame.Generate.MAX_TOKENS
-                : (int) Math.min(value.asDouble(0), Frame.Generate.MAX_TOKENS);
+                ? GenerationFrame.Generate.MAX_TOKENS
+                : (int) Math.min(value.asDouble(0), GenerationFrame.Generate.MAX_TOKENS);
     }
 
     /**
@@ -134,7 +137,7 @@ public record GenerationRequest(
     }
 
     /** The request that a journal has. */
-    static GenerationRequest of(Frame.JournalBegun begun) {
+    static GenerationRequest of(JournalFrame.JournalBegun begun) {
         return new GenerationRequest(
                 List.of(new JobMessage.Prompt.Journalled(begun)),
                 1,

@@ -1,5 +1,7 @@
 package shoal.verticles.api.generation;
 
+import shoal.codec.wire.JournalFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.ext.web.RoutingContext;
@@ -17,7 +19,6 @@ import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SharedWeights;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.serving.Users;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiException;
@@ -189,7 +190,7 @@ public final class GenerationService {
                     adopted = adopted.compose(done -> done
                             ? Future.succeededFuture(true)
                             : bus.ask(BusAddresses.JOURNAL, new JobMessage.AskJournal(id, user))
-                                    .compose(found -> found.begun() instanceof Frame.JournalBegun begun
+                                    .compose(found -> found.begun() instanceof JournalFrame.JournalBegun begun
                                             ? goOn(swarm, own.file(), id, begun, forms)
                                                     .map(true)
                                             : Future.succeededFuture(false)));
@@ -203,7 +204,7 @@ public final class GenerationService {
             SwarmPicture swarm,
             String served,
             String id,
-            Frame.JournalBegun begun,
+            JournalFrame.JournalBegun begun,
             Function<JsonNode, ResponseOptions> forms) {
         JsonNode form = JsonMapper.shared().readTree(begun.form());
         String asked = form.path(GenerationExchange.MODEL_FILE).asString(served);

@@ -1,5 +1,7 @@
 package shoal.verticles.api.kept;
 
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
@@ -12,7 +14,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.kept.AnswerCopy;
 import shoal.codec.kept.AnswerReplicationReply;
 import shoal.codec.kept.AnswerReplicationRequest;
-import shoal.codec.wire.Frame;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.client.CoordinatorHttpClient;
 import shoal.verticles.peer.PeerConnection;
@@ -58,11 +59,11 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
     Future<AnswerReplicationReply> send(
             NodeId machine, String path, String user, AnswerReplicationRequest message, Future<Void> givenUp) {
         byte[] body = message.toBytes();
-        if (body.length > Frame.DoorAsk.MAX_BODY_BYTES) {
+        if (body.length > ProxyFrame.DoorAsk.MAX_BODY_BYTES) {
             return Future.failedFuture("it is too large");
         }
-        var ask = new Frame.DoorAsk("POST", KeptAnswerRoutes.PATH + path, "", user, ByteBuffer.wrap(body));
-        return CoordinatorHttpClient.ask(peers, machine, ask, givenUp, Frame.DoorAsk.MAX_BODY_BYTES)
+        var ask = new ProxyFrame.DoorAsk("POST", KeptAnswerRoutes.PATH + path, "", user, ByteBuffer.wrap(body));
+        return CoordinatorHttpClient.ask(peers, machine, ask, givenUp, ProxyFrame.DoorAsk.MAX_BODY_BYTES)
                 .map(AnswerReplicationJson::read);
     }
 

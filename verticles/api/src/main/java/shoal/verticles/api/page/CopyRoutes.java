@@ -1,5 +1,7 @@
 package shoal.verticles.api.page;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
@@ -18,7 +20,6 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.models.ModelList;
 import shoal.codec.people.Person;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
@@ -67,7 +68,7 @@ public final class CopyRoutes {
     }
 
     /** @param hasTabs whether tabs are introduced to each other, and so learn each other's addresses */
-    record Copy(Frame.FileEntry file, boolean hasTabs) {}
+    record Copy(FileEntry file, boolean hasTabs) {}
 
     public void mount(Router router, PeerRoute peers, JsonBodyParser bodies) {
         var lobby = new TabLobby();
@@ -138,7 +139,7 @@ public final class CopyRoutes {
     }
 
     /** Only a listed model is found, and none of the store's other files. */
-    static Frame.FileEntry weightsOf(Stream<ModelFiles> listed, String digest) {
+    static FileEntry weightsOf(Stream<ModelFiles> listed, String digest) {
         ModelFiles model = listed.filter(files -> files.identity().toHex().equals(digest))
                 .findFirst()
                 .orElseThrow(() -> ApiException.of(
@@ -168,7 +169,7 @@ public final class CopyRoutes {
     }
 
     /** Under the swarm's name for the file, so that every machine gives the same info-hash. */
-    private Future<Metainfo> metainfo(RoutingContext request, Frame.FileEntry file) {
+    private Future<Metainfo> metainfo(RoutingContext request, FileEntry file) {
         Supplier<Future<Metainfo>> look = () -> request.vertx()
                 .executeBlocking(() -> stored(file).metainfo().plain().named(file.name()), false);
         return look.get()
@@ -176,25 +177,25 @@ public final class CopyRoutes {
                         fetch(request, file, new TransferMessage.Part.Header()).compose(_ -> look.get()));
     }
 
-    private Future<Path> locate(RoutingContext request, Frame.FileEntry file, ByteRange range) {
+    private Future<Path> locate(RoutingContext request, FileEntry file, ByteRange range) {
         return request.vertx()
                 .executeBlocking(() -> intact(file, range), false)
                 .recover(_ -> fetch(request, file, new TransferMessage.Part.Ranges(List.of(range))));
     }
 
     /** A page asks no source again that has sent it a damaged piece, so the store checks them first. */
-    private Path intact(Frame.FileEntry file, ByteRange range) throws IOException {
+    private Path intact(FileEntry file, ByteRange range) throws IOException {
         long first = range.offset() / Pieces.BLOCK_SIZE;
         Objects.requireNonNull(store)
                 .read(file.piecesRoot(), first, (int) (Math.ceilDiv(range.end(), Pieces.BLOCK_SIZE) - first));
         return stored(file).path();
     }
 
-    private StoredFile stored(Frame.FileEntry file) {
+    private StoredFile stored(FileEntry file) {
         return Objects.requireNonNull(store).find(file.piecesRoot()).orElseThrow();
     }
 
-    private Future<Path> fetch(RoutingContext request, Frame.FileEntry file, TransferMessage.Part part) {
+    private Future<Path> fetch(RoutingContext request, FileEntry file, TransferMessage.Part part) {
         var wish = TransferMessage.FetchFile.of(file, part).as(Urgency.SOON);
         request.addEndHandler(ended -> {
             if (ended.failed()

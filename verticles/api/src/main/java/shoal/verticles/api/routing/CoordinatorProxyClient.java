@@ -1,5 +1,9 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ProxyFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -20,7 +24,6 @@ import shoal.codec.residency.CoordinatorCard;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.SwarmPicture;
 import shoal.codec.wire.Duty;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
@@ -57,7 +60,7 @@ public final class CoordinatorProxyClient {
     private final LocalJobSubmitter own;
     private final ApiMetrics metrics;
     private final String cluster;
-    private final Map<Asked, Future<Frame.OnDuty>> duties = new HashMap<>();
+    private final Map<Asked, Future<GenerationFrame.OnDuty>> duties = new HashMap<>();
 
     private record Asked(NodeId coordinator, String model) {}
 
@@ -87,9 +90,9 @@ public final class CoordinatorProxyClient {
     }
 
     /** A running answer cannot wait for the cluster state, so it asks a coordinator what that does. All who ask meanwhile share the question. */
-    Future<Frame.OnDuty> duty(NodeId coordinator, ModelCard model) {
+    Future<GenerationFrame.OnDuty> duty(NodeId coordinator, ModelCard model) {
         var key = new Asked(coordinator, model.file());
-        Future<Frame.OnDuty> asked = duties.get(key);
+        Future<GenerationFrame.OnDuty> asked = duties.get(key);
         if (asked == null) {
             asked = coordinator.equals(own())
                     ? own.duty(model.file())
@@ -118,9 +121,9 @@ public final class CoordinatorProxyClient {
         return asked;
     }
 
-    private Future<Frame.OnDuty> duty(PeerConnection peer, ModelCard model) {
-        var question = new Frame.AskDuty(Hash256.parse(model.facts().digest()));
-        return peer.ask(StreamKind.GENERATE, question, ASK_TIMEOUT).map(Frame.OnDuty.class::cast);
+    private Future<GenerationFrame.OnDuty> duty(PeerConnection peer, ModelCard model) {
+        var question = new GenerationFrame.AskDuty(Hash256.parse(model.facts().digest()));
+        return peer.ask(StreamKind.GENERATE, question, ASK_TIMEOUT).map(GenerationFrame.OnDuty.class::cast);
     }
 
     /** As {@link LocalJobSubmitter#start}, at another coordinator. */
@@ -199,14 +202,14 @@ public final class CoordinatorProxyClient {
 
     private Future<Boolean> handOn(
             WaitingClient request, @Nullable Buffer body, NodeId coordinator, String model, IntPredicate wanted) {
-        Frame.DoorAsk ask = request.asAsk(body);
+        ProxyFrame.DoorAsk ask = request.asAsk(body);
         return peers.connect(coordinator)
                 .compose(peer -> peer.open(StreamKind.DOOR))
                 .timeout(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(stream -> Future.future(taken -> {
                     var handed = new ProxiedRequest(request, stream, wanted, taken);
                     if (request.trace() instanceof TraceContext trace) {
-                        stream.send(new Frame.DoorTrace(trace));
+                        stream.send(new ProxyFrame.DoorTrace(trace));
                     }
                     handed.begin(ask);
                     request.refusal.onSuccess(why -> handed.refuse(ApiException.notReady(why)));

@@ -1,5 +1,9 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpClient;
@@ -141,17 +145,17 @@ public final class CoordinatorProxyServer {
         var job = new OwnedElsewhere(stream);
         stream.onFrame(frame -> {
             switch (frame) {
-                case Frame.DoorTrace(TraceContext parent) -> inner.trace = parent;
-                case Frame.DoorAsk _, Frame.DoorMessage _
+                case ProxyFrame.DoorTrace(TraceContext parent) -> inner.trace = parent;
+                case ProxyFrame.DoorAsk _, ProxyFrame.DoorMessage _
                 when !stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer()) ->
                     stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
-                case Frame.DoorMessage _
+                case ProxyFrame.DoorMessage _
                 when isPrivate.getAsBoolean() && !stream.peer().right().includes(Right.COORDINATE) ->
                     stream.refuse(
                             ErrorCode.NOT_ALLOWED,
                             "a private swarm takes whole requests from its members, and no jobs.");
-                case Frame.DoorMessage message -> job.take(message);
-                case Frame.DoorAsk ask -> {
+                case ProxyFrame.DoorMessage message -> job.take(message);
+                case ProxyFrame.DoorAsk ask -> {
                     if (!isTaken(ask)) {
                         stream.refuse(
                                 ErrorCode.NOT_ALLOWED, "GET and POST of the model routes are handed on, nothing else.");
@@ -159,7 +163,7 @@ public final class CoordinatorProxyServer {
                         inner.begin(ask);
                     }
                 }
-                case Frame.Refused _ -> stream.reset();
+                case ConnectionFrame.Refused _ -> stream.reset();
                 default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door takes requests, not " + frame.type());
             }
         });
@@ -173,7 +177,7 @@ public final class CoordinatorProxyServer {
     }
 
     /** Refuses anything that could be read as more than one line of a request. */
-    private static boolean isTaken(Frame.DoorAsk ask) {
+    private static boolean isTaken(ProxyFrame.DoorAsk ask) {
         return (ask.method().equals("GET") || ask.method().equals("POST"))
                 && ask.path().matches("/(v1/|api/|infill|tokenize|detokenize|rerank).*")
                 && ask.path().chars().allMatch(c -> c > ' ' && c < 127)
@@ -204,7 +208,7 @@ public final class CoordinatorProxyServer {
         }
 
         /** The first message is the job, and each further one the wish to finish or discard it. */
-        void take(Frame.DoorMessage frame) {
+        void take(ProxyFrame.DoorMessage frame) {
             if (attempt != null && ProxyMessageCodec.isDiscard(frame)) {
                 attempt.discard();
             } else if (attempt != null) {
@@ -308,7 +312,7 @@ public final class CoordinatorProxyServer {
             this.stream = stream;
         }
 
-        void begin(Frame.DoorAsk ask) {
+        void begin(ProxyFrame.DoorAsk ask) {
             stream.onClose(() -> {
                 gone = true;
                 HttpClientRequest open = request;
@@ -347,12 +351,12 @@ public final class CoordinatorProxyServer {
 
         private void answer(HttpClientResponse response) {
             String type = response.getHeader("Content-Type");
-            stream.send(new Frame.DoorHead(response.statusCode(), type == null ? "" : type));
+            stream.send(new ProxyFrame.DoorHead(response.statusCode(), type == null ? "" : type));
             stream.onDrain(response::resume); // The handler must be there before the stream can fill.
             response.handler(bytes -> {
-                for (int at = 0; at < bytes.length(); at += Frame.DoorBytes.MAX_BYTES) {
-                    int end = Math.min(bytes.length(), at + Frame.DoorBytes.MAX_BYTES);
-                    stream.send(new Frame.DoorBytes(ByteBuffer.wrap(bytes.getBytes(at, end))));
+                for (int at = 0; at < bytes.length(); at += ProxyFrame.DoorBytes.MAX_BYTES) {
+                    int end = Math.min(bytes.length(), at + ProxyFrame.DoorBytes.MAX_BYTES);
+                    stream.send(new ProxyFrame.DoorBytes(ByteBuffer.wrap(bytes.getBytes(at, end))));
                 }
                 if (stream.isFull()) {
                     response.pause();

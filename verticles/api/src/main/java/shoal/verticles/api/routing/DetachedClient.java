@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -11,7 +13,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.people.Person;
 import shoal.codec.residency.RequestStatus;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.api.http.RequestStatusJson;
@@ -94,8 +95,8 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     }
 
     @Override
-    final Frame.DoorAsk asAsk(@Nullable Buffer body) {
-        return new Frame.DoorAsk(
+    final ProxyFrame.DoorAsk asAsk(@Nullable Buffer body) {
+        return new ProxyFrame.DoorAsk(
                 "POST",
                 route,
                 "",

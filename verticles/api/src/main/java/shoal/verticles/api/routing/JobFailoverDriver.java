@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -13,7 +15,6 @@ import shoal.codec.serving.AnswerOwner.Effect;
 import shoal.codec.serving.AnswerOwner.Input;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFootprint;
@@ -195,7 +196,7 @@ public final class JobFailoverDriver {
         }
     }
 
-    private Input<JobMessage> replied(NodeId coordinator, Frame.OnDuty reply) {
+    private Input<JobMessage> replied(NodeId coordinator, GenerationFrame.OnDuty reply) {
         boolean works = reply.duty().takesRequests() || reply.duty() == Duty.TAKING_OVER;
         if (works && !reply.reason().isEmpty() && System.nanoTime() - spokeNanos >= WORD_NANOS) {
             spokeNanos = System.nanoTime();

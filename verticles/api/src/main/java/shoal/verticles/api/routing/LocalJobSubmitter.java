@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.eventbus.MessageConsumer;
 import java.util.ArrayList;
@@ -13,7 +15,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.http.RequestFootprint;
@@ -65,9 +66,9 @@ public final class LocalJobSubmitter {
         throw ApiException.notReady("the model '" + model.name() + "' is not coordinated here any more; ask again");
     }
 
-    Future<Frame.OnDuty> duty(String file) {
+    Future<GenerationFrame.OnDuty> duty(String file) {
         return of(file) instanceof CommandBus coordinator
-                ? coordinator.ask(BusAddresses.DUTY, new Frame.AskDuty())
+                ? coordinator.ask(BusAddresses.DUTY, new GenerationFrame.AskDuty())
                 : Future.failedFuture("it is not coordinated here");
     }
 

@@ -1,5 +1,9 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.nio.ByteBuffer;
@@ -61,7 +65,7 @@ final class ProxiedRequest {
         }
     }
 
-    void begin(Frame.DoorAsk ask) {
+    void begin(ProxyFrame.DoorAsk ask) {
         response.onLeave(this::close);
         stream.onEnd(() -> {
             if (!over && taken.future().isComplete()) {
@@ -87,7 +91,7 @@ final class ProxiedRequest {
 
     private void heard(Frame frame) {
         switch (frame) {
-            case Frame.DoorHead(int status, String type) -> {
+            case ProxyFrame.DoorHead(int status, String type) -> {
                 if (!wanted.test(status)) {
                     taken.tryComplete(false);
                     close();
@@ -96,12 +100,12 @@ final class ProxiedRequest {
                 response.head(status, type);
                 taken.tryComplete(true);
             }
-            case Frame.DoorBytes(ByteBuffer bytes) -> {
+            case ProxyFrame.DoorBytes(ByteBuffer bytes) -> {
                 if (!over) {
                     response.write(Buffer.buffer(Frame.copy(bytes)));
                 }
             }
-            case Frame.Refused(ErrorCode code, String why) -> {
+            case ConnectionFrame.Refused(ErrorCode code, String why) -> {
                 taken.tryFail(why);
                 close();
             }

@@ -1,5 +1,15 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.StopReason;
+
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.ProxyFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -36,12 +46,12 @@ import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Writes and reads the jobs and their news that travel in {@link Frame.DoorMessage}. docs/internals/PROTOCOL.md has the fields. A reader skips
+ * Writes and reads the jobs and their news that travel in {@link ProxyFrame.DoorMessage}. docs/internals/PROTOCOL.md has the fields. A reader skips
  * what follows the fields that it knows.
  */
 final class ProxyMessageCodec {
-    private static final int MAX_TEXT = Frame.DoorMessage.MAX_BYTES;
-    private static final int MAX_ITEMS = Frame.Generate.MAX_PROMPT_BYTES;
+    private static final int MAX_TEXT = ProxyFrame.DoorMessage.MAX_BYTES;
+    private static final int MAX_ITEMS = GenerationFrame.Generate.MAX_PROMPT_BYTES;
 
     /** An image in a conversation is one long string. */
     private static final JsonMapper JSON = JsonMapper.builder(JsonFactory.builder()
@@ -76,7 +86,7 @@ final class ProxyMessageCodec {
     static Frame write(JobMessage message) {
         var writer = new ProxyMessageCodec();
         writer.put(message);
-        return new Frame.DoorMessage(writer.out.asBuffer());
+        return new ProxyFrame.DoorMessage(writer.out.asBuffer());
     }
 
     /**
@@ -100,11 +110,11 @@ final class ProxyMessageCodec {
                             .putText(file.name())
                             .putVarint(file.size()));
         }
-        return new Frame.DoorMessage(writer.out.asBuffer());
+        return new ProxyFrame.DoorMessage(writer.out.asBuffer());
     }
 
     static boolean isDiscard(Frame frame) {
-        return frame instanceof Frame.DoorMessage(ByteBuffer bytes)
+        return frame instanceof ProxyFrame.DoorMessage(ByteBuffer bytes)
                 && bytes.hasRemaining()
                 && bytes.get(bytes.position()) == Kind.DISCARD.ordinal();
     }
@@ -223,7 +233,7 @@ final class ProxyMessageCodec {
                 putList(gap.excerpts(), each -> out.putText(each.name()).putText(each.text()));
             }
             case JobMessage.Prompt.Chat chat -> out.putByte(3).putSizedBytes(JSON.writeValueAsBytes(chat));
-            case JobMessage.Prompt.Journalled(Frame.JournalBegun begun) ->
+            case JobMessage.Prompt.Journalled(JournalFrame.JournalBegun begun) ->
                 out.putByte(4).putSizedBytes(FrameEncoder.toBytes(begun));
         }
     }
@@ -313,7 +323,7 @@ final class ProxyMessageCodec {
     }
 
     private static <T> T read(Frame frame, String job, Function<Reader, T> fields) {
-        if (!(frame instanceof Frame.DoorMessage(ByteBuffer bytes))) {
+        if (!(frame instanceof ProxyFrame.DoorMessage(ByteBuffer bytes))) {
             throw new MalformedException("a door takes messages here, not " + frame.type());
         }
         try {
@@ -366,10 +376,10 @@ final class ProxyMessageCodec {
             return new JobMessage.StartGeneration(
                     job,
                     prompt(),
-                    number(Frame.Generate.MAX_TOKENS),
+                    number(GenerationFrame.Generate.MAX_TOKENS),
                     FrameDecoder.readSampling(in),
                     FrameDecoder.readSamplingValues(in),
-                    FrameDecoder.readList(in, "stop texts", Frame.Generate.MAX_STOPS, 1, this::shortText),
+                    FrameDecoder.readList(in, "stop texts", GenerationFrame.Generate.MAX_STOPS, 1, this::shortText),
                     new JobMessage.EndTokens(flag(), Set.copyOf(list(this::number))),
                     optional(this::truncation),
                     flag(),
@@ -393,7 +403,7 @@ final class ProxyMessageCodec {
         JobMessage.Variant variant() {
             return new JobMessage.Variant(
                     ModelPreset.parse(in.readSizedBytes("preset", 2 * ModelPreset.MAX_BYTES)),
-                    optional(() -> new Frame.FileEntry(
+                    optional(() -> new FileEntry(
                             in.readHash("info-hash"),
                             in.readHash("root"),
                             Metainfo.checkName(shortText()),
@@ -411,7 +421,7 @@ final class ProxyMessageCodec {
                 default -> {
                     var frames = new ArrayList<Frame>();
                     new FrameDecoder(StreamKind.JOURNAL).feed(ByteBuffer.wrap(bytes()), frames::add);
-                    if (frames.size() != 1 || !(frames.getFirst() instanceof Frame.JournalBegun begun)) {
+                    if (frames.size() != 1 || !(frames.getFirst() instanceof JournalFrame.JournalBegun begun)) {
                         throw new MalformedException("a journalled prompt is no JOURNAL_BEGUN");
                     }
                     yield new JobMessage.Prompt.Journalled(begun);
@@ -439,7 +449,7 @@ final class ProxyMessageCodec {
         private JobMessage ended() {
             return new JobMessage.GenerationEvent.Ended(
                     list(this::event),
-                    Frame.StopReason.values()[number(Frame.StopReason.values().length - 1)],
+                    StopReason.values()[number(StopReason.values().length - 1)],
                     optional(this::text),
                     number(),
                     number(),

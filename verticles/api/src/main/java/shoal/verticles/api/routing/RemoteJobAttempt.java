@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.util.function.Consumer;
@@ -45,7 +47,7 @@ final class RemoteJobAttempt implements JobAttempt {
     private void take(Frame frame) {
         try {
             hear(
-                    frame instanceof Frame.Refused(ErrorCode code, String why)
+                    frame instanceof ConnectionFrame.Refused(ErrorCode code, String why)
                             ? new JobMessage.GenerationEvent.Failed(code, why)
                             : ProxyMessageCodec.read(frame, ""));
         } catch (MalformedException malformed) {

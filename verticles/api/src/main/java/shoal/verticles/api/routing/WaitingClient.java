@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -10,7 +12,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.people.Person;
 import shoal.codec.residency.ModelCard;
 import shoal.codec.residency.RequestStatus;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.RequestFootprint;
@@ -101,7 +102,7 @@ public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedCl
     abstract boolean hasRawBody();
 
     /** The request for another machine. @param body null for the one that it came with */
-    abstract Frame.DoorAsk asAsk(@Nullable Buffer body);
+    abstract ProxyFrame.DoorAsk asAsk(@Nullable Buffer body);
 
     /** Takes the response that another machine sends on this stream. */
     abstract ProxiedRequest.Sink sink(FrameStream stream);

@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ProxyFrame;
+
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpServerResponse;
 import io.vertx.ext.web.RoutingContext;
@@ -96,11 +98,11 @@ final class WaitingHttpClient extends WaitingClient {
     }
 
     @Override
-    Frame.DoorAsk asAsk(@Nullable Buffer body) {
+    ProxyFrame.DoorAsk asAsk(@Nullable Buffer body) {
         Buffer sent =
                 body != null || request.body() == null ? body : request.body().buffer();
         String lastEvent = request.request().getHeader("Last-Event-ID");
-        return new Frame.DoorAsk(
+        return new ProxyFrame.DoorAsk(
                 request.request().method().name(),
                 request.request().uri(),
                 lastEvent == null || lastEvent.length() > Frame.MAX_TEXT_BYTES / 4 ? "" : lastEvent,

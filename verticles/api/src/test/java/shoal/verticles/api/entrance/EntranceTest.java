@@ -1,5 +1,7 @@
 package shoal.verticles.api.entrance;
 
+import shoal.codec.wire.MembershipFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -157,7 +159,7 @@ final class EntranceTest {
     private Machine join(Machine owner, String name, int generation, boolean mayCoordinate) throws IOException {
         Path store = directory.resolve(name);
         QuicEndpoint guest = open(running.getFirst(), LocalSwarmRecords.machineKey(store), null);
-        var wish = new Frame.Redeem(
+        var wish = new MembershipFrame.Redeem(
                 new Administrator(owner.book)
                         .invite(Right.COMPUTE, BOUND, 1, mayCoordinate)
                         .ticket(),
@@ -169,7 +171,7 @@ final class EntranceTest {
                 .compose(peer -> peer.ask(StreamKind.MEMBERS, wish, BOUND))
                 .await();
         guest.close().await();
-        return start(new SwarmStore(store).admitted(owner.book.machine(), (Frame.Admitted) answer), generation);
+        return start(new SwarmStore(store).admitted(owner.book.machine(), (MembershipFrame.Admitted) answer), generation);
     }
 
     private static Frame wish(Machine from, Machine to, String wish) {

@@ -1,5 +1,7 @@
 package shoal.verticles.api.page;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -11,7 +13,6 @@ import org.junit.jupiter.api.function.Executable;
 import shoal.codec.base.Hash256;
 import shoal.codec.models.ModelFiles;
 import shoal.codec.people.Person;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 import shoal.verticles.api.http.ApiException;
 
@@ -40,14 +41,14 @@ class CopyRoutesTest {
         assertRefused(404, "does not have", () -> find(model(3, 9), tuned));
     }
 
-    private static Frame.FileEntry find(ModelFiles wanted, ModelFiles... listed) {
+    private static FileEntry find(ModelFiles wanted, ModelFiles... listed) {
         return CopyRoutes.weightsOf(Stream.of(listed), wanted.identity().toHex());
     }
 
     private static ModelFiles model(int number, long size) {
         Hash256 root = Hash256.sha256(new byte[number]);
         return new ModelFiles(
-                new Frame.FileEntry(root, root, number + ".gguf", size),
+                new FileEntry(root, root, number + ".gguf", size),
                 null,
                 new ModelFiles.Facts("llama", "Q8_0", 1, 1, 1, "", List.of()),
                 List.of(),

@@ -1,5 +1,7 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.ProxyFrame;
+
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -27,7 +29,6 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -112,7 +113,7 @@ class CoordinatorProxyServerTest {
                         new NodeId(Hash256.ZERO),
                         "cluster",
                         new ProfileReader().read().cluster().name()));
-        var ask = new Frame.DoorAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
+        var ask = new ProxyFrame.DoorAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
         FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
         serve(answering(PeerNetwork.class, Map.of("onStream", stream)), http);
         assertEquals(right != Right.COORDINATE, await(marked.future()));
@@ -225,11 +226,11 @@ class CoordinatorProxyServerTest {
                         stream.end();
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof Frame.DoorBytes(ByteBuffer some)) {
+                        if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer some)) {
                             bytes[0] += some.remaining();
                         }
                     });
-                    stream.send(new Frame.DoorAsk("GET", path, "", "127.0.0.1", ByteBuffer.allocate(0)));
+                    stream.send(new ProxyFrame.DoorAsk("GET", path, "", "127.0.0.1", ByteBuffer.allocate(0)));
                 });
         return whole.future();
     }

@@ -1,5 +1,11 @@
 package shoal.verticles.api.routing;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.ProxyFrame;
+
+import shoal.codec.wire.StopReason;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -16,7 +22,6 @@ import shoal.bridge.model.text.reply.ToolChoice;
 import shoal.codec.base.MalformedException;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.Sampling;
@@ -56,7 +61,7 @@ class ProxyMessageCodecTest {
                         Map.of("think", false),
                         ToolChoice.AUTO,
                         Map.of("type", "object"))),
-                job(new JobMessage.Prompt.Journalled(new Frame.JournalBegun(
+                job(new JobMessage.Prompt.Journalled(new JournalFrame.JournalBegun(
                         "a", "{}", "", List.of(1), 3, Sampling.GREEDY, List.of(), true, "NONE", "{}"))),
                 new JobMessage.Embed("id", "query", List.of(new JobMessage.Prompt.Text("text")), true, 5, 2, ""),
                 new JobMessage.FinishGeneration("id"),
@@ -69,7 +74,7 @@ class ProxyMessageCodecTest {
                                 new ReplyEvent.CallStart("b"),
                                 new ReplyEvent.Arguments("{}"),
                                 new ReplyEvent.CallEnd(true)),
-                        Frame.StopReason.STOP,
+                        StopReason.STOP,
                         "x",
                         4,
                         3,
@@ -84,10 +89,10 @@ class ProxyMessageCodecTest {
     @ParameterizedTest
     @MethodSource("messages")
     void aMessageArrivesAsItWasAndIsRefusedWhenItIsCutShort(JobMessage message) {
-        ByteBuffer bytes = ((Frame.DoorMessage) ProxyMessageCodec.write(message)).message();
-        assertEquals(message, ProxyMessageCodec.read(new Frame.DoorMessage(bytes.duplicate()), "id"));
+        ByteBuffer bytes = ((ProxyFrame.DoorMessage) ProxyMessageCodec.write(message)).message();
+        assertEquals(message, ProxyMessageCodec.read(new ProxyFrame.DoorMessage(bytes.duplicate()), "id"));
         for (int size = 1; size < bytes.remaining(); size++) {
-            var cut = new Frame.DoorMessage(bytes.slice(bytes.position(), size));
+            var cut = new ProxyFrame.DoorMessage(bytes.slice(bytes.position(), size));
             assertThrows(MalformedException.class, () -> ProxyMessageCodec.read(cut, "id"));
         }
     }

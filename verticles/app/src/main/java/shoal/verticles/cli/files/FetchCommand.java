@@ -1,5 +1,9 @@
 package shoal.verticles.cli.files;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.io.IOException;
@@ -562,8 +566,8 @@ public final class FetchCommand implements Callable<Integer> {
             try {
                 Frame answer = BlockingWait.await(peer.endpoint
                         .connect(origin)
-                        .compose(connection -> connection.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
-                if (answer instanceof Frame.FileList(List<Frame.FileEntry> files)) {
+                        .compose(connection -> connection.ask(StreamKind.PIECES, new PieceFrame.ListFiles(), TIMEOUT)));
+                if (answer instanceof PieceFrame.FileList(List<FileEntry> files)) {
                     files.forEach(file -> names.add(file.name()));
                     files.stream().filter(file -> file.name().equals(what)).forEach(file -> found.add(file.infoHash()));
                 }

@@ -1,5 +1,7 @@
 package shoal.verticles.cli.model;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -28,7 +30,6 @@ import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.base.Endpoint;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.cli.common.Output;
@@ -294,7 +295,7 @@ public final class GenerateCommand implements Callable<Integer> {
             }
             var answer = client.generate(
                     Arrays.stream(at.split(",")).map(Endpoint::parse).toList(),
-                    new Frame.Generate(prompt, tokens, sampling, stops()),
+                    new GenerationFrame.Generate(prompt, tokens, sampling, stops()),
                     samplingOptions.chosen(),
                     text -> show(out, text));
             if (receipt != null) {

@@ -1,5 +1,9 @@
 package shoal.verticles.cli.model;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -163,8 +167,8 @@ final class PrefixAddCommand implements Callable<Integer> {
     private String linkAt(Endpoint peer) throws IOException {
         try (var asker = new PeerAsker(environment, null)) {
             Frame answer = BlockingWait.await(asker.connect(peer)
-                    .compose(seeder -> seeder.ask(StreamKind.PIECES, new Frame.ListFiles(), TIMEOUT)));
-            return (answer instanceof Frame.FileList list ? list.files() : List.<Frame.FileEntry>of())
+                    .compose(seeder -> seeder.ask(StreamKind.PIECES, new PieceFrame.ListFiles(), TIMEOUT)));
+            return (answer instanceof PieceFrame.FileList list ? list.files() : List.<FileEntry>of())
                     .stream()
                             .filter(file -> file.name().equals(digits(prefix) + PrefixStore.MADE))
                             .map(file -> new MagnetLink(new InfoHash(file.infoHash()), file.name(), List.of(peer))

@@ -1,5 +1,7 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.codec.wire.GenerationFrame;
+
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -20,7 +22,6 @@ import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
 import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.wire.Frame;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.files.SecretOption;
@@ -96,8 +97,8 @@ public final class PlanCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         Integer wish = sequences;
-        if (wish != null && (wish < 0 || wish > Frame.AskPlan.MAX_SEQUENCES)) {
-            throw new IOException("--sequences is " + wish + ", allowed are 0.." + Frame.AskPlan.MAX_SEQUENCES + ".");
+        if (wish != null && (wish < 0 || wish > GenerationFrame.AskPlan.MAX_SEQUENCES)) {
+            throw new IOException("--sequences is " + wish + ", allowed are 0.." + GenerationFrame.AskPlan.MAX_SEQUENCES + ".");
         }
         String name = model;
         Path machines = nodes;

@@ -1,5 +1,7 @@
 package shoal.verticles.cli.swarm;
 
+import shoal.codec.wire.LivenessFrame;
+
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -15,7 +17,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.Version;
@@ -87,7 +88,7 @@ public abstract class RestCommand implements Callable<Integer> {
         }
         Path key = directory.resolve("identity.pem");
         Identity identity = Files.isReadable(key) ? Identity.loadOrCreate(key) : Identity.create();
-        Frame.Rested answer = NodeAdminClient.rest(
+        LivenessFrame.Rested answer = NodeAdminClient.rest(
                 environment,
                 target,
                 rest,

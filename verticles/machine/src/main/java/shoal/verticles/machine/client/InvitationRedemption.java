@@ -1,5 +1,7 @@
 package shoal.verticles.machine.client;
 
+import shoal.codec.wire.MembershipFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
@@ -44,7 +46,7 @@ public final class InvitationRedemption {
         Identity key = LocalSwarmRecords.machineKey(settings.store());
         List<Endpoint> own = settings.addresses(settings.membersPort(key.nodeId()));
         long room = standsBy ? Math.max(1, settings.store().toFile().getUsableSpace()) : 0;
-        var wish = new Frame.Redeem(
+        var wish = new MembershipFrame.Redeem(
                 code.ticket(),
                 Member.nameOf(settings.machineName()),
                 room,
@@ -62,7 +64,7 @@ public final class InvitationRedemption {
         try {
             awaitRelays(endpoint, code.relays());
             owner = connect(endpoint, code, settings);
-            book = new SwarmStore(settings.store()).admitted(owner.id(), (Frame.Admitted)
+            book = new SwarmStore(settings.store()).admitted(owner.id(), (MembershipFrame.Admitted)
                     BlockingWait.await(owner.ask(StreamKind.MEMBERS, wish, ASK_TIMEOUT)));
         } catch (PeerRefusedException refused) {
             throw new IOException(AdminClient.withoutSender(refused), refused);

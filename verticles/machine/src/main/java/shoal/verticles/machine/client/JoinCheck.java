@@ -1,5 +1,7 @@
 package shoal.verticles.machine.client;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Vertx;
 import io.vertx.core.VertxOptions;
 import java.io.IOException;
@@ -10,7 +12,6 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
@@ -76,7 +77,7 @@ public final class JoinCheck {
             endpoint.askForBus();
             endpoint.useRelays(profile.relay().relays());
             PeerConnection peer = endpoint.connect(bootstrap).await();
-            Frame.Welcome welcome = Objects.requireNonNull(peer.welcome());
+            ConnectionFrame.Welcome welcome = Objects.requireNonNull(peer.welcome());
             findings.add(new Finding(
                     "bootstrap",
                     peer + " answers, and sees this machine at "
@@ -108,7 +109,7 @@ public final class JoinCheck {
         int port = profile.cluster().busPort();
         try (var listener = new ServerSocket(port, 1, own.bind())) {
             var address = new Endpoint(OwnAddresses.text(own.told()), listener.getLocalPort());
-            Frame.DialedBack answer = BusReach.askToDial(peer, address).await();
+            ConnectionFrame.DialedBack answer = BusReach.askToDial(peer, address).await();
             boolean needed = !peer.info().takes(StreamKind.COMMAND); // else the two turn to QUIC
             report("event bus, in", address, "the bootstrap", answer.failure(), BusReach.remedy("here"), needed);
             dialOut("event bus, out", answer.bus(), BusReach.remedy("there"), needed);

@@ -1,5 +1,7 @@
 package shoal.verticles.machine.settings;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import java.io.IOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;
@@ -10,7 +12,6 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
@@ -65,7 +66,7 @@ public final class OwnAddresses {
      * @param welcome a bootstrap's, with bus members; null for the process that founds the cluster
      * @throws ProfileException if the cluster is on another machine and the bus would stay on loopback
      */
-    public Choice choose(Frame.@Nullable Welcome welcome) throws IOException {
+    public Choice choose(ConnectionFrame.@Nullable Welcome welcome) throws IOException {
         InetAddress member = welcome == null
                 ? null
                 : InetAddress.getByName(welcome.busMembers().getFirst().host());
@@ -99,7 +100,7 @@ public final class OwnAddresses {
      * Whether this process takes part in the clustered bus. It does not where the bootstrap has none, or where a router hides it
      * and no setting says that the router forwards ports.
      */
-    public boolean joinsBus(Frame.@Nullable Welcome welcome) throws IOException {
+    public boolean joinsBus(ConnectionFrame.@Nullable Welcome welcome) throws IOException {
         if (!profile.cluster().eventBus()) {
             return false;
         }
@@ -117,7 +118,7 @@ public final class OwnAddresses {
     }
 
     /** The addresses to tell others where there is no bus, with port 0 for the bound one. */
-    public List<Endpoint> withoutBus(Frame.@Nullable Welcome welcome) throws IOException {
+    public List<Endpoint> withoutBus(ConnectionFrame.@Nullable Welcome welcome) throws IOException {
         return quic(InetAddress.getLoopbackAddress(), welcome);
     }
 
@@ -133,7 +134,7 @@ public final class OwnAddresses {
         return new OwnAddresses(new ProfileReader().set("quic.host=0.0.0.0").read()).local();
     }
 
-    private boolean isElsewhere(Frame.Welcome bootstrap) throws IOException {
+    private boolean isElsewhere(ConnectionFrame.Welcome bootstrap) throws IOException {
         InetAddress address = bootstrap.endpoints().isEmpty()
                 ? null
                 : lookUp(bootstrap.endpoints().getFirst().host());
@@ -163,7 +164,7 @@ public final class OwnAddresses {
     }
 
     /** Whether the bus goes through the router too. It need not: {@code cluster.host} may lie in a VPN that QUIC does not use. */
-    private static boolean isSeenAt(InetAddress router, Frame.@Nullable Welcome welcome) throws IOException {
+    private static boolean isSeenAt(InetAddress router, ConnectionFrame.@Nullable Welcome welcome) throws IOException {
         if (welcome == null || !InetAddress.getByName(welcome.observed().host()).equals(router)) {
             return false;
         }
@@ -171,7 +172,7 @@ public final class OwnAddresses {
         return welcome.endpoints().stream().anyMatch(quic -> bus.equals(lookUp(quic.host())));
     }
 
-    private List<Endpoint> quic(InetAddress bus, Frame.@Nullable Welcome welcome) throws IOException {
+    private List<Endpoint> quic(InetAddress bus, ConnectionFrame.@Nullable Welcome welcome) throws IOException {
         if (!profile.quic().advertise().isEmpty() || !profile.quic().isAnyAddress()) {
             return profile.quic().advertised();
         }

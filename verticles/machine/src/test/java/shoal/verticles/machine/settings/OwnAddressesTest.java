@@ -1,5 +1,7 @@
 package shoal.verticles.machine.settings;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -16,7 +18,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Introduction;
 import shoal.codec.wire.PeerInfo;
 import shoal.codec.wire.Right;
@@ -83,7 +84,7 @@ class OwnAddressesTest {
                 .choose(
                         bus == null
                                 ? null
-                                : new Frame.Welcome(
+                                : new ConnectionFrame.Welcome(
                                         "test",
                                         Role.RENDEZVOUS,
                                         "shoal",
@@ -134,7 +135,7 @@ class OwnAddressesTest {
                 .set("quic.host=0.0.0.0")
                 .set(key)
                 .read();
-        var welcome = new Frame.Welcome(
+        var welcome = new ConnectionFrame.Welcome(
                 "test",
                 Role.RENDEZVOUS,
                 "shoal",

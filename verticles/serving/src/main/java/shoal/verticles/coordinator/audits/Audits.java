@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.audits;
 
+import shoal.codec.wire.StageEntry;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -36,7 +38,6 @@ import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Pipeline;
 import shoal.codec.wire.ActivationType;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ProofMessage;
@@ -352,7 +353,7 @@ public final class Audits {
         }
     }
 
-    void confirmed(Frame.StageEntry stage) {
+    void confirmed(StageEntry stage) {
         draw.confirmed(stage);
         confirmed++;
     }

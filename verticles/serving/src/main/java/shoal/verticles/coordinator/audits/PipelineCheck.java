@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.audits;
 
+import shoal.codec.wire.StageEntry;
+
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +20,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.serving.CheckOutcome;
 import shoal.codec.serving.EngineEffect;
 import shoal.codec.serving.Pipeline;
-import shoal.codec.wire.Frame;
 import shoal.verticles.coordinator.model.ServedModel;
 
 /** The checkpoints of one generation through one pipeline: all stages sign, their claims are compared, and some are audited. */
@@ -137,7 +138,7 @@ final class PipelineCheck {
                 continue;
             }
             StageAudit audit = stages.get(stage);
-            Frame.StageEntry entry = pipeline.entries().get(stage);
+            StageEntry entry = pipeline.entries().get(stage);
             auditable.add(audit);
             if (audit.confirmedLength() < claim.length() && audits.draw().draw(entry)) {
                 boolean chooses = claim.choice() != null;

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.experts;
 
+import shoal.codec.wire.ExpertFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
@@ -38,7 +40,6 @@ import shoal.codec.expert.RequestUsage;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.Users;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.ExpertPredictorQuery;
@@ -111,7 +112,7 @@ public final class ExpertPrediction {
         return paging;
     }
 
-    public void hear(Frame.ExpertReport report) {
+    public void hear(ExpertFrame.ExpertReport report) {
         paging.hear(report);
     }
 

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.experts;
 
+import shoal.codec.wire.ExpertFrame;
+
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -17,7 +19,6 @@ import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
 import shoal.codec.serving.Engine;
 import shoal.codec.serving.Pipeline;
-import shoal.codec.wire.Frame;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 
@@ -34,7 +35,7 @@ public final class PagingStages {
     private final SequencedMap<Long, Awaited> awaited = new LinkedHashMap<>();
 
     /** Stages report anew when they join, so only those of this one's epoch count. */
-    private Frame.@Nullable ExpertReport last;
+    private ExpertFrame.@Nullable ExpertReport last;
 
     PagingStages(CoordinatorDriver driver, CoordinatorStageStreams streams) {
         this.driver = driver;
@@ -57,7 +58,7 @@ public final class PagingStages {
         return isEmpty() ? null : counts.get(stage);
     }
 
-    void hear(Frame.ExpertReport report) {
+    void hear(ExpertFrame.ExpertReport report) {
         if (last != null && !last.epoch().equals(report.epoch())) {
             counts.clear();
             awaited.clear();
@@ -81,7 +82,7 @@ public final class PagingStages {
                 LayerRange layers = through.hops().get(stage).shard().layers();
                 List<ExpertId> own = experts.stream()
                         .filter(id -> layers.contains(id.layer()))
-                        .limit(Frame.ExpertReport.MAX_EXPERTS)
+                        .limit(ExpertFrame.ExpertReport.MAX_EXPERTS)
                         .toList();
                 if (!own.isEmpty()) {
                     send(through, stage, own, 0);
@@ -103,6 +104,6 @@ public final class PagingStages {
 
     private void send(Pipeline through, int stage, List<ExpertId> experts, long finished) {
         long engine = Objects.requireNonNull(last).pipeline();
-        streams.offer(through.node(stage), new Frame.ExpertWish(engine, through.epoch(), stage, experts, finished));
+        streams.offer(through.node(stage), new ExpertFrame.ExpertWish(engine, through.epoch(), stage, experts, finished));
     }
 }

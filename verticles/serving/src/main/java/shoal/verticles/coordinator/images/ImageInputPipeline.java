@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.images;
 
+import shoal.codec.wire.EmbeddingFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.WorkerExecutor;
@@ -21,7 +23,6 @@ import shoal.bridge.vision.ProjectorConfig;
 import shoal.codec.base.NodeId;
 import shoal.codec.serving.ImageRows;
 import shoal.codec.serving.Users;
-import shoal.codec.wire.Frame;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
@@ -181,7 +182,7 @@ public final class ImageInputPipeline {
 
     private Future<?> encode(
             ProjectorFinder.Found projector, Picture image, Pixels pixels, ImageEmbeddingCache.Entry entry) {
-        var frame = new Frame.EncodePicture(
+        var frame = new EmbeddingFrame.EncodePicture(
                 projector.file(), pixels.width(), pixels.height(), ByteBuffer.wrap(pixels.rgb()));
         int values = image.grid().tokens() * projector.config().vectorWidth();
         var remote = new RemoteImageEncoding(endpoint, driver, frame, values);

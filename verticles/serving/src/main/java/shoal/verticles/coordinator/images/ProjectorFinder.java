@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.images;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -46,7 +50,7 @@ public final class ProjectorFinder {
     private final Map<Hash256, Found> ofVariants = new HashMap<>();
     private @Nullable Found found;
 
-    record Found(Frame.FileEntry file, ProjectorConfig config) {}
+    record Found(FileEntry file, ProjectorConfig config) {}
 
     public ProjectorFinder(Vertx vertx, PeerNetwork endpoint, CommandBus bus, Profile profile, ModelOrigin origin) {
         this.origin = origin;
@@ -65,7 +69,7 @@ public final class ProjectorFinder {
         if (variant == null) {
             return (model.images().kind() == null ? Future.<Void>succeededFuture() : look(model)).map(_ -> found);
         }
-        if (!(variant.projector() instanceof Frame.FileEntry file)) {
+        if (!(variant.projector() instanceof FileEntry file)) {
             return Future.succeededFuture();
         }
         return ofVariants.get(file.piecesRoot()) instanceof Found known
@@ -75,7 +79,7 @@ public final class ProjectorFinder {
 
     /** Looks for it unless it is known. It fails only for a projector that the profile names. */
     public Future<Void> look(ServedModel model) {
-        if (found == null && origin.projector() instanceof Frame.FileEntry given) {
+        if (found == null && origin.projector() instanceof FileEntry given) {
             return read(model, given).onSuccess(this::use).mapEmpty();
         }
         String named = profile.coordinator().mmproj();
@@ -85,8 +89,8 @@ public final class ProjectorFinder {
         return seeded().compose(files -> named == null ? choose(model, files) : take(model, files, named));
     }
 
-    private Future<Void> take(ServedModel model, List<Frame.FileEntry> files, String named) {
-        List<Frame.FileEntry> meant = files.stream()
+    private Future<Void> take(ServedModel model, List<FileEntry> files, String named) {
+        List<FileEntry> meant = files.stream()
                 .filter(file -> List.of(
                                 file.name(),
                                 file.infoHash().toHex(),
@@ -103,8 +107,8 @@ public final class ProjectorFinder {
         return read(model, meant.getFirst()).onSuccess(this::use).mapEmpty();
     }
 
-    private Future<Void> choose(ServedModel model, List<Frame.FileEntry> files) {
-        List<String> names = files.stream().map(Frame.FileEntry::name).toList();
+    private Future<Void> choose(ServedModel model, List<FileEntry> files) {
+        List<String> names = files.stream().map(FileEntry::name).toList();
         boolean alone = names.stream()
                         .filter(name -> ModelFileSelector.isVocabulary(name) || ModelFileSelector.mayBeWholeModel(name))
                         .count()
@@ -123,7 +127,7 @@ public final class ProjectorFinder {
     }
 
     /** In a library many folders have an {@code mmproj-F16.gguf}, and the list does not tell the folders. */
-    private Future<Void> tryNamesakes(ServedModel model, List<Frame.FileEntry> files) {
+    private Future<Void> tryNamesakes(ServedModel model, List<FileEntry> files) {
         List<Future<Found>> reads = files.stream()
                 .map(file -> read(model, file)
                         .onFailure(failure -> sayOnce("a projector is passed over: " + failure.getMessage())))
@@ -140,7 +144,7 @@ public final class ProjectorFinder {
         });
     }
 
-    private static String ambiguous(List<Frame.FileEntry> files) {
+    private static String ambiguous(List<FileEntry> files) {
         return "several projectors are called " + files.getFirst().name() + ". Give --mmproj one of their hashes: "
                 + files.stream().map(file -> file.infoHash().toHex()).collect(Collectors.joining(", "));
     }
@@ -159,7 +163,7 @@ public final class ProjectorFinder {
         }
     }
 
-    private Future<Found> read(ServedModel model, Frame.FileEntry file) {
+    private Future<Found> read(ServedModel model, FileEntry file) {
         var wish = TransferMessage.FetchFile.of(file, new TransferMessage.Part.Header());
         return bus.ask(BusAddresses.FETCH, wish)
                 .compose(fetched -> vertx.executeBlocking(() -> {
@@ -174,16 +178,16 @@ public final class ProjectorFinder {
     }
 
     /** The files of all bootstraps that answer. */
-    private Future<List<Frame.FileEntry>> seeded() {
+    private Future<List<FileEntry>> seeded() {
         List<Future<Frame>> lists = profile.bootstrapEndpoints().stream()
                 .map(address -> endpoint.connect(address)
-                        .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT)))
+                        .compose(peer -> peer.ask(StreamKind.PIECES, new PieceFrame.ListFiles(), ASK_TIMEOUT)))
                 .toList();
         return Future.join(lists)
                 .transform(_ -> Future.succeededFuture(lists.stream()
-                        .flatMap(list -> list.result() instanceof Frame.FileList(var files)
+                        .flatMap(list -> list.result() instanceof PieceFrame.FileList(var files)
                                 ? files.stream()
-                                : Stream.<Frame.FileEntry>empty())
+                                : Stream.<FileEntry>empty())
                         .distinct()
                         .toList()));
     }

@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.images;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.EmbeddingFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -30,7 +34,7 @@ final class RemoteImageEncoding {
 
     private final PeerNetwork endpoint;
     private final CoordinatorDriver driver;
-    private final Frame.EncodePicture image;
+    private final EmbeddingFrame.EncodePicture image;
     private final FloatBuffer vectors;
     private final Promise<float[]> done = Promise.promise();
     private @Nullable Future<FrameStream> attempt;
@@ -40,7 +44,7 @@ final class RemoteImageEncoding {
     private int idleChecks;
     private long advancedNanos;
 
-    RemoteImageEncoding(PeerNetwork endpoint, CoordinatorDriver driver, Frame.EncodePicture image, int values) {
+    RemoteImageEncoding(PeerNetwork endpoint, CoordinatorDriver driver, EmbeddingFrame.EncodePicture image, int values) {
         this.endpoint = endpoint;
         this.driver = driver;
         this.image = image;
@@ -117,18 +121,18 @@ final class RemoteImageEncoding {
 
     private void heard(Frame frame) {
         switch (frame) {
-            case Frame.PictureVectors(ByteBuffer values)
+            case EmbeddingFrame.PictureVectors(ByteBuffer values)
             when values.remaining() / Float.BYTES <= vectors.remaining() -> {
                 vectors.put(values.duplicate().order(ByteOrder.LITTLE_ENDIAN).asFloatBuffer());
                 if (!vectors.hasRemaining()) {
                     done.tryComplete(vectors.array());
                 }
             }
-            case Frame.Refused(ErrorCode code, String message)
+            case ConnectionFrame.Refused(ErrorCode code, String message)
             when code == ErrorCode.WAITING ->
                 percent = message.matches("\\d{1,2}") ? Integer.parseInt(message) : percent;
-            case Frame.Refused refusal when refusal.code() == ErrorCode.LOST -> abandon();
-            case Frame.Refused refusal ->
+            case ConnectionFrame.Refused refusal when refusal.code() == ErrorCode.LOST -> abandon();
+            case ConnectionFrame.Refused refusal ->
                 done.tryFail(new CommandException("the node with the first layers: " + refusal.message()));
             default ->
                 done.tryFail(new CommandException(

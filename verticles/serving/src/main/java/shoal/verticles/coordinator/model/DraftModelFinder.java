@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.wire.FileEntry;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.nio.file.Path;
@@ -17,7 +19,6 @@ import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Presence;
 import shoal.codec.base.Hash256;
 import shoal.codec.draft.SiblingSize;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -41,7 +42,7 @@ public final class DraftModelFinder {
 
     private final Map<Hash256, Setback> setbacks = new HashMap<>();
 
-    private Frame.@Nullable FileEntry open;
+    private @Nullable FileEntry open;
     private boolean busy;
 
     private record Setback(long atNanos, long pauseNanos) {}
@@ -56,14 +57,14 @@ public final class DraftModelFinder {
     }
 
     /** Takes the next step, if one is due. No answer waits for it. @param spareBytes what loaded weights leave of this machine's memory */
-    public void look(List<Frame.FileEntry> models, long spareBytes) {
-        Frame.FileEntry best = models.stream()
+    public void look(List<FileEntry> models, long spareBytes) {
+        FileEntry best = models.stream()
                 .filter(file ->
                         SiblingSize.isSmallEnough(file.size(), model.manifest().modelSize()))
                 .filter(file -> SiblingSize.fits(needs.getOrDefault(file.piecesRoot(), file.size()), spareBytes))
                 .filter(file -> !(setbacks.get(file.piecesRoot()) instanceof Setback(long at, long pause)
                         && System.nanoTime() - at < pause))
-                .min(Comparator.comparingLong(Frame.FileEntry::size))
+                .min(Comparator.comparingLong(FileEntry::size))
                 .orElse(null);
         if (open != null && (best == null || !models.contains(open))) {
             LOG.info("{} drafts no more", open.name());
@@ -84,7 +85,7 @@ public final class DraftModelFinder {
         });
     }
 
-    private Future<?> examine(Frame.FileEntry file) {
+    private Future<?> examine(FileEntry file) {
         return fetch(file, new TransferMessage.Part.Header())
                 .compose(path -> vertx.executeBlocking(
                         () -> {
@@ -99,7 +100,7 @@ public final class DraftModelFinder {
     }
 
     /** It runs on the processor, since a device's memory is the large model's. */
-    private Future<?> open(Frame.FileEntry file) {
+    private Future<?> open(FileEntry file) {
         return fetch(file, new TransferMessage.Part.Whole())
                 .compose(path -> vertx.executeBlocking(
                         () -> DraftModel.open(path, compute, KernelSettings.CPU, model.tokenizer()), false))
@@ -110,7 +111,7 @@ public final class DraftModelFinder {
                 });
     }
 
-    private Future<Path> fetch(Frame.FileEntry file, TransferMessage.Part part) {
+    private Future<Path> fetch(FileEntry file, TransferMessage.Part part) {
         return bus.ask(
                         BusAddresses.FETCH,
                         TransferMessage.FetchFile.of(file, part).as(Urgency.SPEEDUP))

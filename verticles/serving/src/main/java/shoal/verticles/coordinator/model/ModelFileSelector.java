@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.wire.FileEntry;
+
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -11,20 +13,19 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.vision.ProjectorNames;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.SplitSet;
-import shoal.codec.wire.Frame;
 import shoal.verticles.store.GgufListing;
 
 /** Picks the model that {@code coordinator.model} means among the files that a bootstrap seeds. */
 public final class ModelFileSelector {
-    private final List<Frame.FileEntry> files;
-    private final List<Frame.FileEntry> named;
+    private final List<FileEntry> files;
+    private final List<FileEntry> named;
 
     /**
      * @param wanted a name or a hash, null for the only model; the name of a split set's part stands for the joined file
      * @throws CommandException for the hash of a part, which says nothing about the rest of the model
      */
-    ModelFileSelector(List<Frame.FileEntry> files, @Nullable String wanted) {
-        for (Frame.FileEntry file : files) {
+    ModelFileSelector(List<FileEntry> files, @Nullable String wanted) {
+        for (FileEntry file : files) {
             String joined = SplitSet.joinedName(file.name());
             if (joined != null && hasHash(file, wanted)) {
                 throw new CommandException("coordinator.model is the hash of one part, " + file.name()
@@ -42,8 +43,8 @@ public final class ModelFileSelector {
      *
      * @throws CommandException if there are several
      */
-    Frame.@Nullable FileEntry file() {
-        List<Frame.FileEntry> found =
+    @Nullable FileEntry file() {
+        List<FileEntry> found =
                 named.stream().filter(file -> isVocabulary(file.name())).toList();
         if (found.isEmpty()) {
             Set<String> joined = named.stream()
@@ -57,7 +58,7 @@ public final class ModelFileSelector {
         }
         if (found.size() > 1) {
             boolean namesakes =
-                    found.stream().map(Frame.FileEntry::name).distinct().count() < found.size();
+                    found.stream().map(FileEntry::name).distinct().count() < found.size();
             throw new CommandException("the bootstrap seeds several models: "
                     + found.stream()
                             .map(file -> namesakes
@@ -71,7 +72,7 @@ public final class ModelFileSelector {
 
     /** Why there is no {@link #file} although parts of the model are seeded; null if none are. */
     @Nullable String unjoinedSet() {
-        for (Frame.FileEntry part : named) {
+        for (FileEntry part : named) {
             String joined = SplitSet.joinedName(part.name());
             if (joined != null) {
                 var missing = new TreeSet<>(SplitSet.fileNames(part.name()));
@@ -99,11 +100,11 @@ public final class ModelFileSelector {
                 && SplitSet.joinedName(name) == null;
     }
 
-    private static boolean hasHash(Frame.FileEntry file, @Nullable String hash) {
+    private static boolean hasHash(FileEntry file, @Nullable String hash) {
         return file.infoHash().toHex().equals(hash) || file.piecesRoot().toHex().equals(hash);
     }
 
-    static boolean isCalled(Frame.FileEntry file, String wanted) {
+    static boolean isCalled(FileEntry file, String wanted) {
         String joined = SplitSet.joinedName(file.name());
         return hasHash(file, wanted) || isCalled(file.name(), wanted) || joined != null && isCalled(joined, wanted);
     }

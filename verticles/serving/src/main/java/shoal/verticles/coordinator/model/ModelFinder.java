@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.wire.FileEntry;
+
+import shoal.codec.wire.PieceFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import java.time.Duration;
@@ -16,7 +20,6 @@ import shoal.codec.command.CommandException;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.StreamKind;
@@ -41,7 +44,7 @@ public final class ModelFinder {
     private final Profile profile;
     private final ModelPreset preset;
     private final @Nullable String source;
-    private final Frame.@Nullable FileEntry given;
+    private final @Nullable FileEntry given;
     private final Overlays overlays;
 
     /** The name or hash of the model at a bootstrap; null for the only one there. */
@@ -86,7 +89,7 @@ public final class ModelFinder {
         return linkForNodes;
     }
 
-    private Future<Frame.FileEntry> locate(List<TorrentLink> links) {
+    private Future<FileEntry> locate(List<TorrentLink> links) {
         String model = profile.coordinator().model();
         wanted = model;
         if (model == null || !Links.isMeant(model)) {
@@ -101,7 +104,7 @@ public final class ModelFinder {
     }
 
     /** The first link whose model is the wanted one; else the bootstraps are asked. */
-    private Future<Frame.FileEntry> inLinks(List<TorrentLink> links) {
+    private Future<FileEntry> inLinks(List<TorrentLink> links) {
         if (links.isEmpty()) {
             return findVocabulary(0, null);
         }
@@ -116,7 +119,7 @@ public final class ModelFinder {
     }
 
     /** Nodes can fetch parts of one file with a v2 tree. Any other model has to be whole at a bootstrap first. */
-    private Future<Frame.FileEntry> take(TorrentLink link, List<Metainfo> files) {
+    private Future<FileEntry> take(TorrentLink link, List<Metainfo> files) {
         Metainfo first = files.getFirst();
         Metainfo.Provisional provisional = first.provisional();
         if (files.size() == 1 && provisional == null) {
@@ -136,9 +139,9 @@ public final class ModelFinder {
                                                 + ", so the model is served once a bootstrap has all of it. Give the rendezvous the link with --link.")));
     }
 
-    private static Frame.FileEntry entry(Metainfo file) {
+    private static FileEntry entry(Metainfo file) {
         String name = GgufListing.isGgufName(file.name()) ? file.name() : file.name() + ".gguf";
-        return new Frame.FileEntry(file.infoHash().hash(), file.piecesRoot(), name, file.length());
+        return new FileEntry(file.infoHash().hash(), file.piecesRoot(), name, file.length());
     }
 
     /** A web seed's login or query and a tracker's address may be secrets. Trackers are told only with torrent.public. */
@@ -163,7 +166,7 @@ public final class ModelFinder {
     }
 
     /** Of an unsplit model the header is enough. */
-    private Future<ServedModel> fetch(Frame.FileEntry file) {
+    private Future<ServedModel> fetch(FileEntry file) {
         boolean isCut = !ModelFileSelector.isVocabulary(file.name());
         var wish = new TransferMessage.FetchFile(
                 trusted(file),
@@ -179,7 +182,7 @@ public final class ModelFinder {
                         .compose(paths -> vertx.executeBlocking(() -> isCut
                                 ? ServedModel.cut(
                                         fetched.path(),
-                                        new Frame.FileEntry(
+                                        new FileEntry(
                                                 file.infoHash(), fetched.piecesRoot(), file.name(), file.size()),
                                         overlays,
                                         paths,
@@ -189,13 +192,13 @@ public final class ModelFinder {
     }
 
     /** The hash to fetch by: the one that the profile names, rather than the one that a bootstrap says belongs to it. */
-    private Hash256 trusted(Frame.FileEntry file) {
+    private Hash256 trusted(FileEntry file) {
         boolean byInfoHash = file.infoHash().toHex().equals(wanted);
         return byInfoHash ? file.infoHash() : file.piecesRoot();
     }
 
     /** The vocabulary file that the profile names, or the only one that a bootstrap seeds; else a model that is not split. */
-    private Future<Frame.FileEntry> findVocabulary(int index, @Nullable String unjoinedSet) {
+    private Future<FileEntry> findVocabulary(int index, @Nullable String unjoinedSet) {
         List<Endpoint> bootstrap = profile.bootstrapEndpoints();
         if (index >= bootstrap.size()) {
             if (unjoinedSet != null) {
@@ -209,16 +212,16 @@ public final class ModelFinder {
                                     + ". Put a model into the rendezvous' seed directory, or run there: shoal split MODEL --out SEED_DIRECTORY."));
         }
         return endpoint.connect(bootstrap.get(index))
-                .compose(peer -> peer.ask(StreamKind.PIECES, new Frame.ListFiles(), ASK_TIMEOUT))
+                .compose(peer -> peer.ask(StreamKind.PIECES, new PieceFrame.ListFiles(), ASK_TIMEOUT))
                 .recover(failure -> index + 1 < bootstrap.size()
-                        ? Future.succeededFuture(new Frame.FileList(List.of()))
+                        ? Future.succeededFuture(new PieceFrame.FileList(List.of()))
                         : Future.failedFuture(failure))
                 .compose(frame -> {
-                    if (!(frame instanceof Frame.FileList(var files))) {
+                    if (!(frame instanceof PieceFrame.FileList(var files))) {
                         return findVocabulary(index + 1, unjoinedSet);
                     }
                     var choice = new ModelFileSelector(files, wanted);
-                    Frame.FileEntry found = choice.file();
+                    FileEntry found = choice.file();
                     return found != null
                             ? Future.succeededFuture(found)
                             : findVocabulary(index + 1, unjoinedSet == null ? choice.unjoinedSet() : unjoinedSet);

@@ -1,7 +1,8 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.wire.FileEntry;
+
 import org.jspecify.annotations.Nullable;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Overlays;
 
 /**
@@ -11,8 +12,8 @@ import shoal.codec.wire.Overlays;
  * @param source what the model was pulled or named as; null where only its file has a name
  */
 public record ModelOrigin(
-        Frame.@Nullable FileEntry weights,
-        Frame.@Nullable FileEntry projector,
+        @Nullable FileEntry weights,
+        @Nullable FileEntry projector,
         long rosterBytes,
         @Nullable String source,
         Overlays overlays) {

@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.FileEntry;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -48,7 +52,6 @@ import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.models.ModelFacts;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Progress;
@@ -89,7 +92,7 @@ public record ServedModel(
 
         long sizeWithOverlays() {
             return size
-                    + overlays.all().stream().mapToLong(Frame.FileEntry::size).sum();
+                    + overlays.all().stream().mapToLong(FileEntry::size).sum();
         }
 
         ModelManifest manifest(SplitPlan plan) {
@@ -135,7 +138,7 @@ public record ServedModel(
             throws IOException {
         return cut(
                 file,
-                new Frame.FileEntry(infoHash.hash(), piecesRoot, name, 0),
+                new FileEntry(infoHash.hash(), piecesRoot, name, 0),
                 Overlays.NONE,
                 List.of(),
                 stages,
@@ -152,7 +155,7 @@ public record ServedModel(
     /** @param overlayFiles where the overlays lie */
     static ServedModel cut(
             Path file,
-            Frame.FileEntry weights,
+            FileEntry weights,
             Overlays overlays,
             List<Path> overlayFiles,
             int stages,
@@ -442,7 +445,7 @@ public record ServedModel(
             case JobMessage.Prompt.Chat conversation -> encode(conversation, null);
             case JobMessage.Prompt.Gap gap -> encode(gap, Integer.MAX_VALUE);
             case JobMessage.Prompt.Tokens(List<Integer> ids) -> known(ids);
-            case JobMessage.Prompt.Journalled(Frame.JournalBegun begun) -> known(begun.prompt());
+            case JobMessage.Prompt.Journalled(JournalFrame.JournalBegun begun) -> known(begun.prompt());
         };
     }
 

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.nodes;
 
+import shoal.codec.wire.BatchFrame;
+
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
@@ -34,7 +36,7 @@ public final class CoordinatorStageStreams {
     /** Each machine may have a replica with its sections, and the stages of earlier pipelines may still be heard. */
     private static final int REMEMBERED_PIPELINES = 1024;
     /** Names no pipeline. A barrier goes both ways, so a stream to the own node begins with this, which only a stage takes. */
-    private static final Frame TO_A_STAGE = new Frame.Release(0, 0, List.of(0L));
+    private static final Frame TO_A_STAGE = new BatchFrame.Release(0, 0, List.of(0L));
 
     private final CopyOnWriteArrayList<Long> pipelines = new CopyOnWriteArrayList<>();
     private final PeerNetwork endpoint;

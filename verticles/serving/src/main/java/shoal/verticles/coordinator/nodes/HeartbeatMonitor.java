@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.nodes;
 
+import shoal.codec.wire.ConnectionFrame;
+
+import shoal.codec.wire.LivenessFrame;
+
 import io.vertx.core.Vertx;
 import io.vertx.core.net.NetClient;
 import io.vertx.core.net.NetClientOptions;
@@ -62,12 +66,12 @@ public final class HeartbeatMonitor {
         default void ended(NodeId node) {}
 
         /** What a node is asked with each heartbeat; null for nothing. */
-        default Frame.@Nullable AskLease askLease(boolean answers) {
+        default LivenessFrame.@Nullable AskLease askLease(boolean answers) {
             return null;
         }
 
         /** @param lease null from a node whose version has none */
-        default void reported(NodeId node, Frame.@Nullable Lease lease) {}
+        default void reported(NodeId node, LivenessFrame.@Nullable Lease lease) {}
     }
 
     /**
@@ -109,7 +113,7 @@ public final class HeartbeatMonitor {
     public void release(NodeId node) {
         if (watched.get(node) instanceof Watched known
                 && known.stream instanceof FrameStream open
-                && listener.askLease(false) instanceof Frame.AskLease none) {
+                && listener.askLease(false) instanceof LivenessFrame.AskLease none) {
             open.send(none);
         }
         forget(node);
@@ -145,7 +149,7 @@ public final class HeartbeatMonitor {
     public void relieve(NodeId node) {
         Watched known = watched.get(node);
         if (known != null && known.stream != null) {
-            known.stream.send(new Frame.Relieved(epoch.get()));
+            known.stream.send(new LivenessFrame.Relieved(epoch.get()));
         }
     }
 
@@ -235,8 +239,8 @@ public final class HeartbeatMonitor {
         }
 
         private void send(FrameStream to, int number) {
-            var heartbeat = new Frame.Beat(epoch.get(), number);
-            Frame.AskLease ask = listener.askLease(!lost);
+            var heartbeat = new LivenessFrame.Beat(epoch.get(), number);
+            LivenessFrame.AskLease ask = listener.askLease(!lost);
             to.send(ask == null ? List.of(heartbeat) : List.of(ask, heartbeat));
         }
 
@@ -284,12 +288,12 @@ public final class HeartbeatMonitor {
             if (stopped) {
                 return;
             }
-            if (frame instanceof Frame.Lease lease) {
+            if (frame instanceof LivenessFrame.Lease lease) {
                 listener.reported(contact.id(), lease);
                 return;
             }
-            if (!(frame instanceof Frame.BeatBack back)) {
-                if (frame instanceof Frame.Refused) {
+            if (!(frame instanceof LivenessFrame.BeatBack back)) {
+                if (frame instanceof ConnectionFrame.Refused) {
                     reopen(); // it may not be wholly up yet
                 } else {
                     from.refuse(

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.prefixes;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -90,7 +92,7 @@ public final class QuicKvTransport {
     }
 
     private void fail(Question question, String why) {
-        hear(question, new Frame.Refused(ErrorCode.LOST, Bounds.abridge(why, Frame.MAX_MESSAGE_CHARACTERS)));
+        hear(question, new ConnectionFrame.Refused(ErrorCode.LOST, Bounds.abridge(why, Frame.MAX_MESSAGE_CHARACTERS)));
     }
 
     /** A node sends no {@link KvMessage} but word of its progress, so any other frame is its answer. */

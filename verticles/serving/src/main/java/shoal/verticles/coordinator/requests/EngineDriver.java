@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.wire.ExpertFrame;
+
 import io.vertx.core.Future;
 import java.security.SecureRandom;
 import java.util.HashMap;
@@ -20,7 +22,6 @@ import shoal.codec.serving.EngineInput;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;
 import shoal.verticles.coordinator.model.DraftThread;
@@ -114,7 +115,7 @@ public final class EngineDriver {
             case EngineEffect.CloseStage wish -> stages.close(wish);
             case EngineEffect.Draft question ->
                 drafts.ask(question, driver.knownModel().tokenizer(), proposals -> answer(question, proposals));
-            case EngineEffect.Experts(Frame.ExpertReport report) -> prediction.hear(report);
+            case EngineEffect.Experts(ExpertFrame.ExpertReport report) -> prediction.hear(report);
             case EngineEffect.AskKv wish -> prefixes.ask(wish);
             case EngineEffect.CancelKv wish -> prefixes.cancel(wish);
             case EngineEffect.PurgePrefixes() -> prefixes.purge();

@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.wire.BatchFrame;
+
+import shoal.codec.wire.StopReason;
+
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
@@ -10,7 +14,6 @@ import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TraceContext;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
@@ -108,7 +111,7 @@ final class GenerationTrace {
             case RequestEvent.Interrupted(String why) -> interrupted(why);
             case RequestEvent.Resumed(Pipeline through, Provenance provenance) ->
                 resumed(through, provenance.isOfOneProcess());
-            case RequestEvent.Finished end -> end(end.reason() == Frame.StopReason.LENGTH ? "length" : "stop");
+            case RequestEvent.Finished end -> end(end.reason() == StopReason.LENGTH ? "length" : "stop");
             case RequestEvent.Failed(ErrorCode code, String _) -> failed(code);
             case RequestEvent.Accepted _, RequestEvent.Embedded _ -> {}
         }
@@ -169,7 +172,7 @@ final class GenerationTrace {
     private void exportStages(boolean withDecode) {
         TraceContext parent = phase.context();
         if (computes && parent != null && driver.engine() != null) {
-            stages.offerToAll(new Frame.ExportSpans(pipeline, session, parent, withDecode));
+            stages.offerToAll(new BatchFrame.ExportSpans(pipeline, session, parent, withDecode));
         }
     }
 }

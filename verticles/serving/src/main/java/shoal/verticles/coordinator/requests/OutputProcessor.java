@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.wire.StopReason;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.util.List;
@@ -18,7 +20,6 @@ import shoal.codec.serving.Pipeline;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.TokenLogprob;
@@ -126,7 +127,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
                 }
             }
             case RequestEvent.Finished end -> {
-                List<ReplyEvent> rest = decoder.end(end.reason() == Frame.StopReason.EOS && !hasEnough);
+                List<ReplyEvent> rest = decoder.end(end.reason() == StopReason.EOS && !hasEnough);
                 Receipt receipt = end.receipt();
                 if (receipt == null) {
                     client.accept(ended(end, rest, null));
@@ -161,7 +162,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
             RequestEvent.Finished end, List<ReplyEvent> rest, @Nullable String receipt) {
         return new JobMessage.GenerationEvent.Ended(
                 rest,
-                hasEnough || decoder.stopText() != null ? Frame.StopReason.STOP : end.reason(),
+                hasEnough || decoder.stopText() != null ? StopReason.STOP : end.reason(),
                 decoder.stopText(),
                 tokens,
                 cachedTokens,

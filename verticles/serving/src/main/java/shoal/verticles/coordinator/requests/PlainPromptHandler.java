@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -62,7 +64,7 @@ public record PlainPromptHandler(
         } else {
             endpoint.onStream(
                     StreamKind.GENERATE,
-                    first -> first instanceof Frame.AskDuty(Hash256 model) && driver.isFor(model),
+                    first -> first instanceof GenerationFrame.AskDuty(Hash256 model) && driver.isFor(model),
                     handler);
         }
         bus.answerLocally(BusAddresses.GENERATE, this::generate);
@@ -144,10 +146,10 @@ public record PlainPromptHandler(
         private final FrameStream stream;
         private final Set<RequestFeature> features = EnumSet.of(RequestFeature.DRAFTS);
 
-        /** Null for a client that does not know {@link Frame.Resume}. */
+        /** Null for a client that does not know {@link GenerationFrame.Resume}. */
         private @Nullable Progress progress;
 
-        private Frame.@Nullable TokenContext context;
+        private GenerationFrame.@Nullable TokenContext context;
 
         Exchange(FrameStream stream) {
             this.stream = stream;
@@ -156,20 +158,20 @@ public record PlainPromptHandler(
         void take(Frame frame) {
             try {
                 switch (frame) {
-                    case Frame.WantReceipt() -> features.add(RequestFeature.RECEIPT);
-                    case Frame.Resume(Progress had) -> progress = had;
-                    case Frame.Generate wish -> generate(wish);
-                    case Frame.AskDuty _ -> reply(driver.onDuty());
-                    case Frame.AskWaiting() ->
-                        reply(new Frame.Waiting(Bounds.abridge(waitingReason.get(), Frame.MAX_TEXT_BYTES / 3)));
-                    case Frame.AskSampling() ->
-                        reply(new Frame.SamplingDefaults(driver.serving().recommended()));
-                    case Frame.AskPlan(int sequences) ->
+                    case GenerationFrame.WantReceipt() -> features.add(RequestFeature.RECEIPT);
+                    case GenerationFrame.Resume(Progress had) -> progress = had;
+                    case GenerationFrame.Generate wish -> generate(wish);
+                    case GenerationFrame.AskDuty _ -> reply(driver.onDuty());
+                    case GenerationFrame.AskWaiting() ->
+                        reply(new GenerationFrame.Waiting(Bounds.abridge(waitingReason.get(), Frame.MAX_TEXT_BYTES / 3)));
+                    case GenerationFrame.AskSampling() ->
+                        reply(new GenerationFrame.SamplingDefaults(driver.serving().recommended()));
+                    case GenerationFrame.AskPlan(int sequences) ->
                         bus.ask(
                                         BusAddresses.PLAN,
                                         new StatusMessage.AskPlan(
-                                                sequences == Frame.AskPlan.AS_CONFIGURED ? null : sequences))
-                                .map(told -> new Frame.Plan(JsonMapper.shared().writeValueAsString(told.report())))
+                                                sequences == GenerationFrame.AskPlan.AS_CONFIGURED ? null : sequences))
+                                .map(told -> new GenerationFrame.Plan(JsonMapper.shared().writeValueAsString(told.report())))
                                 .onSuccess(this::reply)
                                 .onFailure(failure -> refuse(ErrorCode.NOT_READY, failure));
                     default ->
@@ -190,7 +192,7 @@ public record PlainPromptHandler(
             stream.refuse(code, String.valueOf(failure.getMessage()));
         }
 
-        private void generate(Frame.Generate wish) {
+        private void generate(GenerationFrame.Generate wish) {
             var clock = new ResponseTiming(System.nanoTime());
             Progress had = Objects.requireNonNullElse(progress, Progress.NONE);
             tokenize(wish.prompt(), wish.maxTokens(), wish.sampling(), had)
@@ -217,7 +219,7 @@ public record PlainPromptHandler(
                         stream.onClose(() -> engine.cancel(response.request()));
                         response.accepted()
                                 .onSuccess(
-                                        through -> stream.send(new Frame.GenerationStarted(prompt, through.entries())))
+                                        through -> stream.send(new GenerationFrame.GenerationStarted(prompt, through.entries())))
                                 .onFailure(failure -> refuse(CommandException.codeOf(failure), failure));
                     });
         }
@@ -226,7 +228,7 @@ public record PlainPromptHandler(
             switch (news) {
                 case JobMessage.GenerationEvent.Token piece -> {
                     ChosenToken token = piece.token();
-                    var now = new Frame.TokenContext(piece.provenance(), token.state());
+                    var now = new GenerationFrame.TokenContext(piece.provenance(), token.state());
                     if (progress != null && !now.equals(context)) {
                         context = now;
                         stream.send(now);
@@ -236,16 +238,16 @@ public record PlainPromptHandler(
                             .map(each -> ByteBuffer.wrap(
                                     each.bytes(),
                                     0,
-                                    Math.min(each.bytes().length, Frame.GeneratedToken.MAX_TOKEN_BYTES)))
+                                    Math.min(each.bytes().length, GenerationFrame.GeneratedToken.MAX_TOKEN_BYTES)))
                             .toList();
-                    stream.send(new Frame.GeneratedToken(
+                    stream.send(new GenerationFrame.GeneratedToken(
                             token.id(), text(piece.events()), token.logProbability(), token.top(), bytes));
                 }
                 case JobMessage.GenerationEvent.Ended end -> {
                     if (end.receipt() instanceof String receipt) {
-                        stream.send(new Frame.Receipt(receipt));
+                        stream.send(new GenerationFrame.Receipt(receipt));
                     }
-                    reply(new Frame.GenerationDone(
+                    reply(new GenerationFrame.GenerationDone(
                             end.reason(), text(end.events()), end.firstTokenMicros(), end.totalMicros(), end.exact()));
                 }
                 case JobMessage.GenerationEvent.Failed(ErrorCode code, String message) -> stream.refuse(code, message);

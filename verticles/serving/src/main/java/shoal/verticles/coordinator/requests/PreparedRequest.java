@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.wire.JournalFrame;
+
 import java.nio.charset.StandardCharsets;
 import java.util.EnumSet;
 import java.util.List;
@@ -14,7 +16,6 @@ import shoal.codec.base.PictureSpan;
 import shoal.codec.command.CommandException;
 import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestFeature;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.ThinkingBudget;
@@ -29,7 +30,7 @@ record PreparedRequest(
 
     /** Blocks. @throws CommandException if the request cannot be run */
     static PreparedRequest of(ServedModel model, JobMessage.StartGeneration job, @Nullable ImageChat pictures) {
-        if (job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)) {
+        if (job.prompt() instanceof JobMessage.Prompt.Journalled(JournalFrame.JournalBegun begun)) {
             model.encode(job.prompt(), false, false);
             return inherited(model, begun);
         }
@@ -104,7 +105,7 @@ record PreparedRequest(
     }
 
     /** The request that another coordinator has journalled. */
-    private static PreparedRequest inherited(ServedModel model, Frame.JournalBegun begun) {
+    private static PreparedRequest inherited(ServedModel model, JournalFrame.JournalBegun begun) {
         String grammar = begun.sampling().grammar();
         Continuation from = Continuation.valueOf(begun.continuation());
         ToolSignatures tools = ToolSignatures.fromJson(begun.tools());
@@ -115,7 +116,7 @@ record PreparedRequest(
         return new PreparedRequest(begun.prompt(), begun.sampling(), from, tools, decoder);
     }
 
-    private static boolean isChat(Frame.JournalBegun begun) {
+    private static boolean isChat(JournalFrame.JournalBegun begun) {
         return JsonMapper.shared().readTree(begun.form()).path("chat").asBoolean(false);
     }
 
@@ -164,7 +165,7 @@ record PreparedRequest(
                 progress,
                 form == null || !fits(signatures)
                         ? null
-                        : new Frame.JournalBegun(
+                        : new JournalFrame.JournalBegun(
                                 client.answer(),
                                 form,
                                 client.user(),
@@ -179,7 +180,7 @@ record PreparedRequest(
     }
 
     GenerationTrace.Origin origin(JobMessage.StartGeneration job) {
-        boolean isChat = job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)
+        boolean isChat = job.prompt() instanceof JobMessage.Prompt.Journalled(JournalFrame.JournalBegun begun)
                 ? isChat(begun)
                 : job.prompt() instanceof JobMessage.Prompt.Chat;
         return new GenerationTrace.Origin(

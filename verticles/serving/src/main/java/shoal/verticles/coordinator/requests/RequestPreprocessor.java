@@ -1,5 +1,9 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.wire.JournalFrame;
+
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
@@ -30,7 +34,6 @@ import shoal.codec.serving.Request;
 import shoal.codec.serving.RequestEvent;
 import shoal.codec.serving.Users;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Progress;
 import shoal.verticles.bus.BusAddresses;
@@ -214,7 +217,7 @@ public final class RequestPreprocessor {
                                     .toList());
                     int maxTokens = Math.min(
                             context - prompt.size(),
-                            job.maxTokens() == 0 ? Frame.Generate.MAX_TOKENS : job.maxTokens());
+                            job.maxTokens() == 0 ? GenerationFrame.Generate.MAX_TOKENS : job.maxTokens());
                     return submit(job, prepared, maxTokens, chat, clock, accepted);
                 });
     }
@@ -264,7 +267,7 @@ public final class RequestPreprocessor {
         Progress progress = prepared.progress(job);
         driver.knownModel().check(progress, maxTokens);
         response.skip(progress);
-        if (job.prompt() instanceof JobMessage.Prompt.Journalled(Frame.JournalBegun begun)
+        if (job.prompt() instanceof JobMessage.Prompt.Journalled(JournalFrame.JournalBegun begun)
                 && progress.tokens().isEmpty()) {
             Journal.Answer answer = inJournal(begun.id(), job.user());
             if (answer == null) {
@@ -272,7 +275,7 @@ public final class RequestPreprocessor {
                         ErrorCode.LOST, "the answer is kept no longer. Ask again."));
             }
             progress = Objects.requireNonNull(driver.state()).progressOf(answer, response::tell);
-            if (answer.ended() instanceof Frame.JournalEnded end) {
+            if (answer.ended() instanceof JournalFrame.JournalEnded end) {
                 response.accept(new RequestEvent.Finished(
                         end.reason(),
                         Objects.requireNonNull(driver.accepting()),

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.state;
 
+import shoal.codec.wire.GenerationFrame;
+
 import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import java.util.Locale;
@@ -133,11 +135,11 @@ public final class CoordinatorDriver {
         return machine == null ? "the swarm is not ready: " + trouble : machine.whyNotReady();
     }
 
-    public Frame.OnDuty onDuty() {
+    public GenerationFrame.OnDuty onDuty() {
         Duty duty = machine == null ? Duty.NOT_READY : machine.duty(StateMachineDriver.nowNanos());
         String awaited = machine == null ? "" : machine.awaited();
         String reason = duty == Duty.SERVING || !awaited.isEmpty() ? awaited : whyNotReady();
-        return new Frame.OnDuty(
+        return new GenerationFrame.OnDuty(
                 model == null ? Hash256.ZERO : model.manifest().modelRoot(),
                 duty,
                 Bounds.abridge(reason, Frame.MAX_TEXT_BYTES / 3));

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.wire.FileEntry;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -11,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
-import shoal.codec.wire.Frame;
 
 class ModelFileSelectorTest {
     private static final String FIRST = "m-00001-of-00002.gguf";
@@ -24,7 +25,7 @@ class ModelFileSelectorTest {
     private static ModelFileSelector choice(@Nullable String wanted, String... names) {
         return new ModelFileSelector(
                 IntStream.range(0, names.length)
-                        .mapToObj(i -> new Frame.FileEntry(hash(i), hash(-1 - i), names[i], 1))
+                        .mapToObj(i -> new FileEntry(hash(i), hash(-1 - i), names[i], 1))
                         .toList(),
                 wanted);
     }

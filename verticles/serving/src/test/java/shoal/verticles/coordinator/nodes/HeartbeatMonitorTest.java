@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.nodes;
 
+import shoal.codec.wire.LivenessFrame;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -26,7 +28,6 @@ import shoal.codec.base.NodeId;
 import shoal.codec.pipeline.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
-import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
@@ -136,12 +137,12 @@ final class HeartbeatMonitorTest {
         guard();
         HeartbeatMonitor watch = watch(node.contact(), Epoch.FIRST);
         awaitHeard(1);
-        CompletableFuture<Frame.Rested> resting = CompletableFuture.supplyAsync(() -> rest(node.bound(), true));
+        CompletableFuture<LivenessFrame.Rested> resting = CompletableFuture.supplyAsync(() -> rest(node.bound(), true));
         assertEquals(new News.Available(node.nodeId(), Availability.RESTING), next(News.Available.class));
         assertTrue(!resting.isDone(), "its work is still there");
         context.runOnContext(_ -> watch.relieve(node.nodeId()));
-        assertEquals(new Frame.Rested(Availability.RESTING, true), within(resting));
-        assertEquals(new Frame.Rested(Availability.WORKING, true), rest(node.bound(), false));
+        assertEquals(new LivenessFrame.Rested(Availability.RESTING, true), within(resting));
+        assertEquals(new LivenessFrame.Rested(Availability.WORKING, true), rest(node.bound(), false));
         assertEquals(new News.Available(node.nodeId(), Availability.WORKING), next(News.Available.class));
     }
 
@@ -169,7 +170,7 @@ final class HeartbeatMonitorTest {
         guard("cluster.drainSeconds=1");
         watch(node.contact(), Epoch.FIRST);
         awaitHeard(1);
-        assertEquals(new Frame.Rested(Availability.RESTING, false), rest(node.bound(), true));
+        assertEquals(new LivenessFrame.Rested(Availability.RESTING, false), rest(node.bound(), true));
     }
 
     @Test
@@ -230,7 +231,7 @@ final class HeartbeatMonitorTest {
                             Environment.ofProcess(), open.bound(), true, Identity.create(), null, "test"));
             assertEquals(ErrorCode.NOT_ALLOWED, refused.code());
             assertEquals(
-                    new Frame.Rested(Availability.RESTING, true),
+                    new LivenessFrame.Rested(Availability.RESTING, true),
                     NodeAdminClient.rest(Environment.ofProcess(), open.bound(), true, identity, null, "test"));
         } finally {
             await(vertx.close());
@@ -249,7 +250,7 @@ final class HeartbeatMonitorTest {
         return nodeBus.ask(BusAddresses.LEAVE, new LifecycleMessage.Leave());
     }
 
-    private static Frame.Rested rest(Endpoint node, boolean rest) {
+    private static LivenessFrame.Rested rest(Endpoint node, boolean rest) {
         return NodeAdminClient.rest(Environment.ofProcess(), node, rest, Identity.create(), null, "test");
     }
 

@@ -1,5 +1,7 @@
 package shoal.verticles.torrent.webrtc;
 
+import shoal.codec.wire.ConnectionFrame;
+
 import io.vertx.core.Future;
 import java.nio.ByteBuffer;
 import java.util.Base64;
@@ -152,7 +154,7 @@ final class TabPrefill {
         }
 
         private void hear(Frame frame) {
-            if (frame instanceof Frame.Refused refusal) {
+            if (frame instanceof ConnectionFrame.Refused refusal) {
                 fail(refusal.message());
                 return;
             }
