@@ -5,7 +5,7 @@ import shoal.codec.wire.BatchFrame;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Epoch;
-import shoal.codec.pipeline.Scheduler.Effect;
+import shoal.codec.pipeline.SchedulerEffect;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -20,19 +20,19 @@ final class BatchFrameBuilder {
     }
 
     /** The token that tries a pipeline, and how its successor is chosen. */
-    void canary(MicroBatch batch, int token, Epoch epoch, int stages, List<Effect> to) {
+    void canary(MicroBatch batch, int token, Epoch epoch, int stages, List<SchedulerEffect> to) {
         long session = batch.slices.getFirst().session();
-        to.add(new Effect.Send(
+        to.add(new SchedulerEffect.Send(
                 new BatchFrame.OpenSequence(pipeline, epoch, 0, session, 1, SamplingState.START, Sampling.GREEDY)));
-        to.add(new Effect.Send(new BatchFrame.TokenBatch(
+        to.add(new SchedulerEffect.Send(new BatchFrame.TokenBatch(
                 new BatchHead(pipeline, epoch, batch.number, 0, stages - 1, batch.slices), List.of(token))));
     }
 
     /** Work for all stages, or for those that it fills up. */
-    void work(MicroBatch batch, Epoch epoch, int stages, List<Effect> to) {
+    void work(MicroBatch batch, Epoch epoch, int stages, List<SchedulerEffect> to) {
         FailedOverStageRange group = batch.refill;
         if (group != null && group.first() > 0) {
-            to.add(new Effect.SendAgain(new BatchFrame.Replay(
+            to.add(new SchedulerEffect.SendAgain(new BatchFrame.Replay(
                     new BatchHead(pipeline, epoch, batch.number, group.first() - 1, group.last(), batch.slices))));
             return;
         }
@@ -46,29 +46,29 @@ final class BatchFrameBuilder {
             ids.addAll(slice.drafted());
         }
         int last = group == null ? stages - 1 : group.last();
-        to.add(new Effect.Send(
+        to.add(new SchedulerEffect.Send(
                 new BatchFrame.TokenBatch(new BatchHead(pipeline, epoch, batch.number, 0, last, batch.shown), ids)));
     }
 
     /** How a sequence's tokens are to be chosen. */
-    void tell(Sequence sequence, Epoch epoch, List<Effect> to) {
-        Scheduler.Request request = sequence.request;
-        to.add(new Effect.Send(new BatchFrame.OpenSequence(
+    void tell(Sequence sequence, Epoch epoch, List<SchedulerEffect> to) {
+        SchedulerRequest request = sequence.request;
+        to.add(new SchedulerEffect.Send(new BatchFrame.OpenSequence(
                 pipeline, epoch, 0, sequence.id(), request.promptSize(), sequence.samplingState, request.sampling())));
         if (request.sampling().needsHistory() || !sequence.scores.areComplete()) {
             for (int from = 0; from < sequence.size(); from += BatchHead.MAX_TOKENS) {
                 int end = Math.min(sequence.size(), from + BatchHead.MAX_TOKENS);
-                to.add(new Effect.Send(
+                to.add(new SchedulerEffect.Send(
                         new BatchFrame.SequenceTokens(pipeline, epoch, 0, sequence.id(), from, sequence.tokens(from, end))));
             }
         }
     }
 
     /** @param nextNumber of the next micro-batch: a sequence that it touches is not meant */
-    void release(List<Long> sessions, int nextNumber, List<Effect> to) {
+    void release(List<Long> sessions, int nextNumber, List<SchedulerEffect> to) {
         for (int from = 0; from < sessions.size(); from += BatchFrame.Release.MAX_SESSIONS) {
             int end = Math.min(sessions.size(), from + BatchFrame.Release.MAX_SESSIONS);
-            to.add(new Effect.Release(new BatchFrame.Release(pipeline, nextNumber, sessions.subList(from, end))));
+            to.add(new SchedulerEffect.Release(new BatchFrame.Release(pipeline, nextNumber, sessions.subList(from, end))));
         }
     }
 }

@@ -18,7 +18,7 @@ public interface KvConnector {
      * @param most the positions that are of use, in whole pages
      * @param refilled the stages that took over; empty if the sequence is new to all stages
      */
-    record Wait(Scheduler.Request request, int held, int most, List<Integer> refilled) {
+    record Wait(SchedulerRequest request, int held, int most, List<Integer> refilled) {
         public long session() {
             return request.session();
         }

@@ -152,7 +152,7 @@ final class MicroBatchBuilder {
             sizing.tookAlone(tokens, slowest);
             growth.took(batch.sequences.getLast().id(), tokens, slowest);
             if (tokens > LEAST_CHUNK) {
-                batch.sequences.getLast().lastChunk = new Scheduler.Chunk(tokens, busyMicros);
+                batch.sequences.getLast().lastChunk = new PrefillProgress.Chunk(tokens, busyMicros);
             }
             partMicros = tokens > LEAST_CHUNK ? slowest : partMicros;
         } else if (batch.stepMicros > 0) {

@@ -20,7 +20,7 @@ final class PromptLogprobs {
     private final int alternatives;
     private final List<SessionToken> scores = new ArrayList<>();
 
-    PromptLogprobs(Scheduler.Request request) {
+    PromptLogprobs(SchedulerRequest request) {
         wanted = request.scorePrompt() ? request.promptSize() - 1 : 0;
         alternatives = request.sampling().logprobs();
     }

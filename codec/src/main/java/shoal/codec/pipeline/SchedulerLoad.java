@@ -21,7 +21,7 @@ public interface SchedulerLoad {
      */
     record Job(long session, int computed, int prefill, int decode, boolean isTied) {
         /** A request of which the stages hold so many positions. */
-        public static Job of(Scheduler.Request request, int computed) {
+        public static Job of(SchedulerRequest request, int computed) {
             int size = request.tokens().size();
             return new Job(request.session(), computed, size - computed, expectedTokens(request, size), false);
         }
@@ -33,7 +33,7 @@ public interface SchedulerLoad {
     }
 
     /** @param size of the prompt and the answer so far */
-    static int expectedTokens(Scheduler.Request request, int size) {
+    static int expectedTokens(SchedulerRequest request, int size) {
         int generated = size - request.promptSize();
         return Math.min(request.maxTokens() - generated, Math.max(USUAL_ANSWER, generated));
     }
@@ -54,7 +54,7 @@ public interface SchedulerLoad {
     /** The positions that no running request holds. */
     long freePositions();
 
-    Reuse reuse(Scheduler.Request request);
+    Reuse reuse(SchedulerRequest request);
 
     /** Names the stages, and the table that their times go to. */
     void runsOn(List<StageEntry> stages, NodeSpeeds speeds);

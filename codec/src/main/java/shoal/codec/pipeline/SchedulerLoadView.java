@@ -16,7 +16,7 @@ final class SchedulerLoadView implements SchedulerLoad {
     private final AdmittedSequences admitted;
     private final Map<Long, Sequence> sequences;
     private final PipelineCostModel cost;
-    private final Function<Scheduler.Request, Sequence> sequenceOf;
+    private final Function<SchedulerRequest, Sequence> sequenceOf;
     private long moved;
     private boolean isMovedForgotten;
 
@@ -25,7 +25,7 @@ final class SchedulerLoadView implements SchedulerLoad {
             AdmittedSequences admitted,
             Map<Long, Sequence> sequences,
             PipelineCostModel cost,
-            Function<Scheduler.Request, Sequence> sequenceOf) {
+            Function<SchedulerRequest, Sequence> sequenceOf) {
         this.admitted = admitted;
         this.sequences = sequences;
         this.cost = cost;
@@ -69,7 +69,7 @@ final class SchedulerLoadView implements SchedulerLoad {
     }
 
     @Override
-    public Reuse reuse(Scheduler.Request request) {
+    public Reuse reuse(SchedulerRequest request) {
         Sequence wanted = sequenceOf.apply(request);
         int cached = admitted.cachedFor(wanted);
         return new Reuse(

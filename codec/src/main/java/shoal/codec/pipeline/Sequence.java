@@ -22,7 +22,7 @@ final class Sequence {
     /** An answer that went back to a snapshot computes up to so many tokens in one decode step. */
     static final int MOST_CATCH_UP = 32;
 
-    final Scheduler.Request request;
+    final SchedulerRequest request;
 
     /** Whose turns it takes. */
     String user;
@@ -92,7 +92,7 @@ final class Sequence {
 
     boolean active;
 
-    /** As {@link Scheduler.Input.SubmitTranscribed}. */
+    /** As {@link SchedulerInput.SubmitTranscribed}. */
     boolean transcribed;
     /** Whether it was accepted for stages that may have had more room than the present ones. */
     boolean hadMoreRoom;
@@ -116,7 +116,7 @@ final class Sequence {
 
     int recoveries;
 
-    Scheduler.@Nullable Chunk lastChunk;
+    PrefillProgress.@Nullable Chunk lastChunk;
 
     /** Whether its prompt has {@link FairSharePreemption}. */
     boolean precedes;
@@ -141,7 +141,7 @@ final class Sequence {
      */
     boolean setBack;
 
-    Sequence(Scheduler.Request request) {
+    Sequence(SchedulerRequest request) {
         this.request = request;
         this.user = request.user();
         this.tokens = request.tokens().stream().mapToInt(Integer::intValue).toArray();

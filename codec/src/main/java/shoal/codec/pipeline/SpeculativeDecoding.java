@@ -123,7 +123,7 @@ final class SpeculativeDecoding {
      *
      * @param share how many answers go in one micro-batch
      */
-    void extend(int share, boolean pagesExperts, List<Scheduler.Effect> to) {
+    void extend(int share, boolean pagesExperts, List<SchedulerEffect> to) {
         this.pagesExperts = pagesExperts;
         isCrowded = admitted.active().stream().anyMatch(sequence -> !sequence.isRefilled() || !sequence.decodes());
         shares.settle(
@@ -142,7 +142,7 @@ final class SpeculativeDecoding {
         }
     }
 
-    private void extend(Sequence sequence, int beside, List<Scheduler.Effect> to) {
+    private void extend(Sequence sequence, int beside, List<SchedulerEffect> to) {
         DraftTokens ahead = sequence.ahead;
         int sent = Math.max(0, sequence.dispatched - sequence.size());
         if (ahead.hasNews && (ahead.asked == null || ahead.asked.version() != ahead.draft.version())) {
@@ -173,7 +173,7 @@ final class SpeculativeDecoding {
             ahead.asked = question;
             ahead.askedNanos = nowNanos;
             ahead.lateNanos = nowNanos + (long) (1000 * (PATIENCE * question.expectedMicros() + plainMicros));
-            to.add(new Scheduler.Effect.Guess(
+            to.add(new SchedulerEffect.Guess(
                     sequence.id(),
                     question.version(),
                     sequence.tokens(0, sequence.size() + ahead.draft.size()),
@@ -187,7 +187,7 @@ final class SpeculativeDecoding {
                 && isPutOff(ahead.lateNanos);
     }
 
-    void guessed(Sequence sequence, Scheduler.Input.Proposed answer) {
+    void guessed(Sequence sequence, SchedulerInput.Proposed answer) {
         DraftTokens ahead = sequence.ahead;
         if (ahead.asked instanceof DraftPolicy.Question question && question.version() == answer.line()) {
             ahead.asked = null;

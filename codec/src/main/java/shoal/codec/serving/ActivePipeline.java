@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerInput;
+
 import shoal.codec.wire.BatchFrame;
 
 import shoal.codec.wire.ExpertFrame;
@@ -31,7 +33,6 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.codec.pipeline.CopiedPages;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.StageTraits;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
@@ -166,7 +167,7 @@ final class ActivePipeline {
     }
 
     /** Returns what the scheduler must know of the stages. */
-    Scheduler.Input.Ready joined(List<Result.TaskAccepted> accepted, boolean tried) {
+    SchedulerInput.Ready joined(List<Result.TaskAccepted> accepted, boolean tried) {
         Pipeline now = pipeline();
         var routed = new StageFrameRouter(number, now, world::trusts, this::send);
         route = routed;
@@ -188,7 +189,7 @@ final class ActivePipeline {
             }
         }
         tellSpares();
-        return new Scheduler.Input.Ready(
+        return new SchedulerInput.Ready(
                 now.epoch(),
                 accepted.size(),
                 pages,

@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerInput;
+
+import shoal.codec.pipeline.SchedulerRequest;
+
 import shoal.codec.wire.EmbeddingFrame;
 
 import shoal.codec.wire.JournalFrame;
@@ -213,7 +217,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     /** As {@link Scheduler#divergence}, in the pipeline that has the most of this prompt. */
     public Scheduler.@Nullable Divergence divergence(String user, List<Integer> prompt) {
-        var probe = new Scheduler.Request(
+        var probe = new SchedulerRequest(
                 1, prompt, prompt.size(), SamplingState.START, 1, Set.of(), Sampling.GREEDY, 0, user);
         return Collections.max(replicas.all(), Comparator.comparingInt(each -> each.scheduler.cachedFor(probe)))
                 .scheduler
@@ -708,7 +712,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void advanced() {
-        primary.feed(new Scheduler.Input.Advanced());
+        primary.feed(new SchedulerInput.Advanced());
         if (!primary.stands()) {
             tellEmbedding(new EmbeddingQueue.Input.Advanced());
             replicator.keepAll();
@@ -761,7 +765,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private void dropCache() {
-        replicas.all().forEach(each -> each.feed(new Scheduler.Input.DropKept()));
+        replicas.all().forEach(each -> each.feed(new SchedulerInput.DropKept()));
     }
 
     /** The nodes delete the files of these scopes, so their running requests leave none. */

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerEffect;
+
 import shoal.codec.wire.KvCacheFrame;
 
 import shoal.codec.wire.ExpertFrame;
@@ -11,7 +13,6 @@ import shoal.codec.audit.Choosing;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -35,7 +36,7 @@ public sealed interface EngineEffect extends CoordinatorEffect {
      * @param promptSize where the text that a grammar reads begins
      * @param running the sessions that may ask again
      */
-    record Draft(long engine, Scheduler.Effect.Guess wish, int promptSize, Set<Long> running, String scope)
+    record Draft(long engine, SchedulerEffect.Guess wish, int promptSize, Set<Long> running, String scope)
             implements EngineEffect {}
 
     /** A stage that pages its experts has reported. */

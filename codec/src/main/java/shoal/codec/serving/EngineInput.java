@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerInput;
+
 import shoal.codec.wire.ConnectionFrame;
 
 import java.util.List;
@@ -8,7 +10,6 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FromStage;
@@ -102,7 +103,7 @@ public sealed interface EngineInput extends CoordinatorInput {
     record Unsent(long engine, Frame frame, String message) implements Addressed {}
 
     /** The answer to {@link EngineEffect.Draft}. */
-    record Drafted(long engine, Scheduler.Input.Proposed guesses) implements Addressed {}
+    record Drafted(long engine, SchedulerInput.Proposed guesses) implements Addressed {}
 
     /** To {@link EngineEffect.AskKv}. @param frame a {@link ConnectionFrame.Refused} also if the node cannot be reached */
     record KvReply(long engine, long question, Frame frame) implements Addressed {}

@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.PrefillProgress;
+
+import shoal.codec.pipeline.SchedulerRequest;
+
 import java.time.Duration;
 import java.util.Map;
 import java.util.function.LongSupplier;
@@ -40,7 +44,7 @@ final class ExternalKvCache {
         void mixed();
 
         /** A prompt goes on from this position. */
-        void begins(Scheduler.Request request, int position);
+        void begins(SchedulerRequest request, int position);
 
         /** Has the scheduler act on what its connector was told. */
         void schedule();
@@ -154,7 +158,7 @@ final class ExternalKvCache {
                 Users.scope(row.request.user()));
     }
 
-    private KvMover.Prefix prefix(Scheduler.Request sequence, Arithmetic keptAs) {
+    private KvMover.Prefix prefix(SchedulerRequest sequence, Arithmetic keptAs) {
         return new KvMover.Prefix(
                 number,
                 stages.pipeline(),
@@ -165,7 +169,7 @@ final class ExternalKvCache {
     }
 
     /** A sequence as these stages would keep it on their disks; null if its pages must stay in memory. */
-    KvMover.@Nullable Prefix onDisk(RequestState row, Scheduler.Request sequence) {
+    KvMover.@Nullable Prefix onDisk(RequestState row, SchedulerRequest sequence) {
         return row.mayBeWritten() && host.keptAs() instanceof Arithmetic keptAs ? prefix(sequence, keptAs) : null;
     }
 
@@ -211,7 +215,7 @@ final class ExternalKvCache {
             } else {
                 connector.arrived(wait, positions, backups);
             }
-            if (scheduler.prompt(wait.session()) instanceof Scheduler.Prompt prompt) {
+            if (scheduler.prompt(wait.session()) instanceof PrefillProgress prompt) {
                 host.begins(wait.request(), prompt.computed());
             }
         }

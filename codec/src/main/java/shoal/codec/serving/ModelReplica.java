@@ -1,5 +1,13 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.PrefillProgress;
+
+import shoal.codec.pipeline.SchedulerEffect;
+
+import shoal.codec.pipeline.SchedulerInput;
+
+import shoal.codec.pipeline.SchedulerRequest;
+
 import shoal.codec.wire.EmbeddingFrame;
 
 import shoal.codec.wire.BatchFrame;
@@ -89,7 +97,7 @@ final class ModelReplica {
     private final ReplicaSet set;
     private final Requests requests;
     private final Owner owner;
-    private final NestedStateMachine<Scheduler.Input, Scheduler.Effect> scheduling;
+    private final NestedStateMachine<SchedulerInput, SchedulerEffect> scheduling;
     private final SequencedMap<Long, RequestState> bySession = new LinkedHashMap<>();
     private Provenance memory = Provenance.NONE;
     private Pace pace = new Pace();
@@ -175,9 +183,9 @@ final class ModelReplica {
         return all;
     }
 
-    private void eachPrompt(BiConsumer<RequestState, Scheduler.Prompt> action) {
+    private void eachPrompt(BiConsumer<RequestState, PrefillProgress> action) {
         for (long session : scheduler.runningSessions()) {
-            if (scheduler.prompt(session) instanceof Scheduler.Prompt prompt
+            if (scheduler.prompt(session) instanceof PrefillProgress prompt
                     && bySession.get(session) instanceof RequestState row) {
                 action.accept(row, prompt);
             }
@@ -199,7 +207,7 @@ final class ModelReplica {
     // ----------------------------------------------------------------------------------------------- requests
 
     /** @param mayWaitForRoom whether it waits for stages with more room if it is too long for these */
-    void submit(RequestState row, Scheduler.Request sequence, boolean mayWaitForRoom) {
+    void submit(RequestState row, SchedulerRequest sequence, boolean mayWaitForRoom) {
         row.replica = this;
         row.session = sequence.session();
         row.keep = null;
@@ -209,10 +217,10 @@ final class ModelReplica {
         boolean transcribed = !row.has(RequestFeature.KV_REPLICAS);
         feed(
                 mayWaitForRoom
-                        ? new Scheduler.Input.TakeOver(sequence, transcribed)
+                        ? new SchedulerInput.TakeOver(sequence, transcribed)
                         : transcribed
-                                ? new Scheduler.Input.SubmitTranscribed(sequence)
-                                : new Scheduler.Input.Submit(sequence));
+                                ? new SchedulerInput.SubmitTranscribed(sequence)
+                                : new SchedulerInput.Submit(sequence));
     }
 
     /** What the stages have computed of the request stays in their prefix cache. */
@@ -223,10 +231,10 @@ final class ModelReplica {
         row.session = 0;
         usedNanos = context.nowNanos();
         bySession.remove(session);
-        feed(new Scheduler.Input.Cancel(session));
+        feed(new SchedulerInput.Cancel(session));
     }
 
-    void feed(Scheduler.Input input) {
+    void feed(SchedulerInput input) {
         if (!closed) {
             scheduling.feed(input);
         }
@@ -264,7 +272,7 @@ final class ModelReplica {
     }
 
     void tick() {
-        scheduling.tickIfDue(new Scheduler.Input.Tick());
+        scheduling.tickIfDue(new SchedulerInput.Tick());
         if (context.nowNanos() >= joinsUntilNanos) {
             trouble(stages.pipeline().epoch(), "a stage has not taken its task within " + JOINING.toSeconds() + " s");
         }
@@ -291,13 +299,13 @@ final class ModelReplica {
         }
 
         @Override
-        public void begins(Scheduler.Request request, int position) {
+        public void begins(SchedulerRequest request, int position) {
             sharing.expect(request, position);
         }
 
         @Override
         public void schedule() {
-            feed(new Scheduler.Input.Tick());
+            feed(new SchedulerInput.Tick());
         }
     }
 
@@ -319,7 +327,7 @@ final class ModelReplica {
         stands = false;
         rows().forEach(row -> context.tell(row, new RequestEvent.Interrupted(why)));
         owner.tellEmbedding(new EmbeddingQueue.Input.Lost(why));
-        feed(new Scheduler.Input.Lost(why));
+        feed(new SchedulerInput.Lost(why));
     }
 
     /** Computes no more. The stages keep their KV caches until they are closed. */
@@ -357,7 +365,7 @@ final class ModelReplica {
             case EngineInput.Joined joined -> joined(joined);
             case EngineInput.Unreachable(long _, Epoch epoch, String why) -> trouble(epoch, why);
             case EngineInput.Unsent(long _, Frame frame, String message) -> unsent(frame, message);
-            case EngineInput.Drafted(long _, Scheduler.Input.Proposed guesses) -> feed(guesses);
+            case EngineInput.Drafted(long _, SchedulerInput.Proposed guesses) -> feed(guesses);
             case EngineInput.KvReply _ -> {} // The mover takes it.
         }
     }
@@ -378,7 +386,7 @@ final class ModelReplica {
         joinsUntilNanos = Long.MAX_VALUE;
         boolean wasPlaced = stages.isPlaced();
         Arithmetic before = stages.arithmetic();
-        Scheduler.Input.Ready ready = stages.joined(joined.stages(), tried);
+        SchedulerInput.Ready ready = stages.joined(joined.stages(), tried);
         boolean hasChanged = !before.equals(stages.arithmetic());
         if (wasPlaced && hasChanged) {
             context.out()
@@ -406,7 +414,7 @@ final class ModelReplica {
             wasHelped = true;
         } else if ((wasHelped || !memory.equals(stages.provenance())) && scheduler.size() == 0) {
             wasHelped = false;
-            feed(new Scheduler.Input.DropKept());
+            feed(new SchedulerInput.DropKept());
             memory = stages.provenance();
         }
         owner.reviewed();
@@ -415,7 +423,7 @@ final class ModelReplica {
     private void hear(FromStage frame) {
         switch (frame) {
             case BatchFrame.TokensSampled result -> {
-                feed(new Scheduler.Input.Done(result));
+                feed(new SchedulerInput.Done(result));
                 for (int stage : pace.look(scheduler.load())) {
                     owner.report(new EngineEffect.Slow(stages.pipeline().node(stage)));
                 }
@@ -424,12 +432,12 @@ final class ModelReplica {
             when failure.code() == ErrorCode.DAMAGED -> requests.damaged(failure.message());
             // Until all stages have joined, the scheduler does not know their epoch.
             case BatchFrame.StageFailed failure when !stages.areJoined() -> trouble(failure.epoch(), failure.message());
-            case BatchFrame.StageFailed failure -> feed(new Scheduler.Input.Failed(failure));
+            case BatchFrame.StageFailed failure -> feed(new SchedulerInput.Failed(failure));
             case ExpertFrame.ExpertReport report -> {
                 if (stages.isAt(report.epoch())) {
                     pagesExperts = true;
                     owner.report(new EngineEffect.Experts(report));
-                    report.resumed().forEach(session -> feed(new Scheduler.Input.Resume(session)));
+                    report.resumed().forEach(session -> feed(new SchedulerInput.Resume(session)));
                 }
             }
             case BatchFrame.Computing word -> {
@@ -437,7 +445,7 @@ final class ModelReplica {
                     if (joinsUntilNanos != Long.MAX_VALUE) {
                         joinsUntilNanos = context.nowNanos() + JOINING.toNanos();
                     }
-                    feed(new Scheduler.Input.Computing());
+                    feed(new SchedulerInput.Computing());
                     owner.tellEmbedding(new EmbeddingQueue.Input.Advanced());
                 }
             }
@@ -447,13 +455,13 @@ final class ModelReplica {
         }
     }
 
-    private void carryOut(Scheduler.Effect effect) {
+    private void carryOut(SchedulerEffect effect) {
         switch (effect) {
-            case Scheduler.Effect.Send(Frame frame) -> send(frame);
-            case Scheduler.Effect.SendAgain(BatchFrame.Replay replay) ->
+            case SchedulerEffect.Send(Frame frame) -> send(frame);
+            case SchedulerEffect.SendAgain(BatchFrame.Replay replay) ->
                 stages.send(replay.head().stage(), replay);
-            case Scheduler.Effect.Release(BatchFrame.Release release) -> stages.sendToAll(release);
-            case Scheduler.Effect.Guess wish ->
+            case SchedulerEffect.Release(BatchFrame.Release release) -> stages.sendToAll(release);
+            case SchedulerEffect.Guess wish ->
                 with(
                         wish.session(),
                         row -> context.out()
@@ -463,27 +471,27 @@ final class ModelReplica {
                                         row.request.prompt().size(),
                                         set.runningSessions(),
                                         Users.scope(row.request.user()))));
-            case Scheduler.Effect.PromptRead(long session, int cached, var scores) ->
+            case SchedulerEffect.PromptRead(long session, int cached, var scores) ->
                 with(
                         session,
                         row -> requests.promptPrefilled(
                                 row, new RequestEvent.PromptRead(Math.min(cached, row.mostCached), scores)));
-            case Scheduler.Effect.Emit emit ->
+            case SchedulerEffect.Emit emit ->
                 with(
                         emit.session(),
                         row -> requests.sampled(
                                 computed(row),
                                 new ChosenToken(emit.token(), emit.logProbability(), emit.top(), emit.state())));
-            case Scheduler.Effect.Finish(long session, StopReason reason) ->
+            case SchedulerEffect.Finish(long session, StopReason reason) ->
                 with(session, row -> requests.generated(computed(row), reason));
-            case Scheduler.Effect.Fail(long session, ErrorCode code, String message) ->
+            case SchedulerEffect.Fail(long session, ErrorCode code, String message) ->
                 requests.fail(bySession.get(session), code, message);
-            case Scheduler.Effect.Proven(Epoch epoch) -> {
+            case SchedulerEffect.Proven(Epoch epoch) -> {
                 stands = true;
                 stages.leaveOlder();
                 owner.proven(epoch);
             }
-            case Scheduler.Effect.Trouble(Epoch epoch, String why) -> trouble(epoch, why);
+            case SchedulerEffect.Trouble(Epoch epoch, String why) -> trouble(epoch, why);
         }
     }
 
@@ -549,7 +557,7 @@ final class ModelReplica {
         List<Long> all = head.slices().stream().map(Slice::session).toList();
         List<Long> seeing =
                 all.stream().filter(session -> imagesOf(session) != null).toList();
-        feed(new Scheduler.Input.Failed(new BatchFrame.StageFailed(
+        feed(new SchedulerInput.Failed(new BatchFrame.StageFailed(
                 number, head.epoch(), head.number(), seeing.isEmpty() ? all : seeing, ErrorCode.INTERNAL, message)));
     }
 

@@ -1,5 +1,9 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.PrefillProgress;
+
+import shoal.codec.pipeline.SchedulerRequest;
+
 import shoal.codec.wire.StageEntry;
 
 import shoal.codec.wire.BatchFrame;
@@ -91,7 +95,7 @@ final class ParallelPrefill {
     private Epoch epoch = Epoch.FIRST;
     private @Nullable PrefillPipeline sections;
     private KvMover.@Nullable CopyPages copy;
-    private Scheduler.@Nullable Chunk measured;
+    private PrefillProgress.@Nullable Chunk measured;
     private LayerHolders holders = LayerHolders.NONE;
     /** A token's time in one layer at the prompt's present depth, as a multiple of a node's {@link NodeSpeeds.Speed#tokenNanos}. */
     private double layerScale;
@@ -208,7 +212,7 @@ final class ParallelPrefill {
     }
 
     /** Call it before a prompt's first chunk. With spares at hand, that is only long enough to be timed. */
-    void expect(Scheduler.Request request, int cached) {
+    void expect(SchedulerRequest request, int cached) {
         if ((sections != null || answering.haveSpares())
                 && foremost() == request.session()
                 && phase == Phase.ALONE
@@ -354,7 +358,7 @@ final class ParallelPrefill {
             timeOut();
         }
         long wanted = phase == Phase.ALONE ? foremost() : session;
-        Scheduler.Prompt prompt = mayShare.test(wanted) ? scheduler.prompt(wanted) : null;
+        PrefillProgress prompt = mayShare.test(wanted) ? scheduler.prompt(wanted) : null;
         int before = bound;
         if (prompt == null
                 || prompt.computed() < bound
@@ -416,11 +420,11 @@ final class ParallelPrefill {
         }
     }
 
-    private void advance(Scheduler.Prompt prompt) {
+    private void advance(PrefillProgress prompt) {
         if (prompt.request().session() != session) {
             turnTo(prompt.request().session());
         }
-        if (prompt.lastChunk() instanceof Scheduler.Chunk last && last != measured) {
+        if (prompt.lastChunk() instanceof PrefillProgress.Chunk last && last != measured) {
             measured = last;
             rescale(answering.pipeline(), last.tokens(), last.busyMicros());
         }
@@ -453,12 +457,12 @@ final class ParallelPrefill {
     }
 
     /** The stages prefill the last page themselves, which gives the first token and the prompt's last snapshot. */
-    private static int lastPage(Scheduler.Prompt prompt) {
+    private static int lastPage(PrefillProgress prompt) {
         return (prompt.request().tokens().size() / PAGE - 1) * PAGE;
     }
 
     /** The present cut, unless another is clearly better from this position on. Empty if the stages should prefill alone. */
-    private List<ParallelPrefillPlanner.Section> bestCut(Scheduler.Prompt prompt, int from) {
+    private List<ParallelPrefillPlanner.Section> bestCut(PrefillProgress prompt, int from) {
         reviewAt = from + REVIEW_TOKENS;
         barred.values().removeIf(until -> nowNanos >= until);
         LayerHolders all = context.holders(answering.pipeline());
@@ -507,7 +511,7 @@ final class ParallelPrefill {
         return best;
     }
 
-    private void choose(Scheduler.Prompt prompt) {
+    private void choose(PrefillProgress prompt) {
         int tokens = lastPage(prompt) - prompt.dispatched();
         if (!KvTransferPlanner.sharingMayPay(tokens, 1000 * planner().aloneMicros() * tokens)) {
             return;
@@ -538,7 +542,7 @@ final class ParallelPrefill {
         advancedNanos = nowNanos;
     }
 
-    private void prepare(PrefillPipeline open, Scheduler.Prompt prompt) {
+    private void prepare(PrefillPipeline open, PrefillProgress prompt) {
         int from = Math.ceilDiv(prompt.dispatched(), PAGE) * PAGE;
         int samples = open.remote()
                 .map(stage -> speeds.linkSamples(open.node(stage)))
@@ -571,7 +575,7 @@ final class ParallelPrefill {
         }
     }
 
-    private void seed(PrefillPipeline open, Scheduler.Prompt prompt) {
+    private void seed(PrefillPipeline open, PrefillProgress prompt) {
         sendPages(open, open.all(), bound, prompt.hasStates(), prefix(prompt));
         if (copy == null) {
             phase = Phase.PREFILLING;
@@ -582,7 +586,7 @@ final class ParallelPrefill {
         }
     }
 
-    private KvMover.Prefix prefix(Scheduler.Prompt prompt) {
+    private KvMover.Prefix prefix(PrefillProgress prompt) {
         return new KvMover.Prefix(
                 engine,
                 answering.pipeline(),
@@ -647,7 +651,7 @@ final class ParallelPrefill {
         return isTimed(open) ? chunk : ParallelPrefillPlanner.LEAST_CHUNK;
     }
 
-    private void prefilled(PrefillPipeline open, Scheduler.Prompt prompt) {
+    private void prefilled(PrefillPipeline open, PrefillProgress prompt) {
         int sent = open.held(0);
         // Other requests keep their turns and their bounds only under the scheduler.
         if (sent < end
@@ -683,7 +687,7 @@ final class ParallelPrefill {
     }
 
     /** A state can be copied only where the sections have kept a snapshot, and they keep two at most. */
-    private void sendChunks(PrefillPipeline open, Scheduler.Prompt prompt) {
+    private void sendChunks(PrefillPipeline open, PrefillProgress prompt) {
         while (open.held(0) < end && open.inFlight() <= open.cut.size() && stops.size() < 2) {
             int sent = open.held(0);
             int stop = !prompt.hasStates()

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.PrefillProgress;
+
 import shoal.codec.wire.BatchFrame;
 
 import java.util.Arrays;
@@ -12,7 +14,6 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.prefix.PageHashes;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
@@ -62,7 +63,7 @@ final class PrefillPipeline {
     }
 
     /** Turns to a prompt. The sections keep what it has in common with the last one. */
-    void turnTo(Scheduler.Prompt prompt) {
+    void turnTo(PrefillProgress prompt) {
         List<Integer> next = prompt.request().tokens();
         String nextScope = Users.scope(prompt.request().user());
         int most = nextScope.equals(scope) ? Math.min(tokens.size(), prompt.computed() - 1) : 0;

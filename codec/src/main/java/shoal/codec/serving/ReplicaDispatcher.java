@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerRequest;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -68,7 +70,7 @@ final class ReplicaDispatcher {
     }
 
     void submit(RequestState row, long session) {
-        Scheduler.Request sequence = row.sequence(session, context.settings());
+        SchedulerRequest sequence = row.sequence(session, context.settings());
         ModelReplica chosen = isTooLong(row) ? primary : choose(row, sequence);
         if (chosen != primary) {
             row.through = chosen.stages.pipeline();
@@ -126,7 +128,7 @@ final class ReplicaDispatcher {
                 && (row.journalId == null || replica.memory().equals(primary.memory()));
     }
 
-    private ModelReplica choose(RequestState row, Scheduler.Request sequence) {
+    private ModelReplica choose(RequestState row, SchedulerRequest sequence) {
         List<ModelReplica> able =
                 replicas.all().stream().filter(each -> suits(each, row)).toList();
         // A primary that is failing over may be about to take any replica's nodes.
@@ -152,7 +154,7 @@ final class ReplicaDispatcher {
                 running.size() < context.settings().scheduling().maxActive() ? work.freePositions() : 0);
     }
 
-    private SchedulerLoad.Reuse reuse(ModelReplica replica, RequestState row, Scheduler.Request sequence) {
+    private SchedulerLoad.Reuse reuse(ModelReplica replica, RequestState row, SchedulerRequest sequence) {
         SchedulerLoad.Reuse inMemory = replica.scheduler.workload().reuse(sequence);
         int least = inMemory.coming() + KvTransferPlanner.LEAST_GAIN;
         int stored = transfers != null
@@ -173,7 +175,7 @@ final class ReplicaDispatcher {
         outgrowing.clear();
         for (RequestState row : homeless) {
             if (!row.isOver()) {
-                Scheduler.Request sequence = row.sequence(context.world().nextId(), context.settings());
+                SchedulerRequest sequence = row.sequence(context.world().nextId(), context.settings());
                 resume(row, sequence, choose(row, sequence));
             }
         }
@@ -237,7 +239,7 @@ final class ReplicaDispatcher {
                 > Math.max(KvTransferPlanner.LEAST_GAIN, context.settings().prefixMinTokens());
     }
 
-    private void resume(RequestState row, Scheduler.Request sequence, ModelReplica target) {
+    private void resume(RequestState row, SchedulerRequest sequence, ModelReplica target) {
         hasNews = true;
         row.through = target.stages.pipeline();
         if (target.stands()) {
@@ -259,7 +261,7 @@ final class ReplicaDispatcher {
                 .limit(CANDIDATES)
                 .toList();
         for (Move move : moves) {
-            Scheduler.Request sequence = move.row.sequence(move.row.session, context.settings());
+            SchedulerRequest sequence = move.row.sequence(move.row.session, context.settings());
             // A request that is not admitted yet has a beginning in the cache all the same.
             SchedulerLoad.Job job = move.job.from(Math.max(
                     move.job.computed(), reuse(move.source, move.row, sequence).cached()));

@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerInput;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -26,7 +28,6 @@ import shoal.codec.pipeline.Layout;
 import shoal.codec.pipeline.NodeSpeeds;
 import shoal.codec.pipeline.PipelineSpeed;
 import shoal.codec.pipeline.QueueLimits;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.pipeline.SchedulerCounters;
 import shoal.codec.pipeline.Way;
 import shoal.codec.prefix.PageHashes;
@@ -451,7 +452,7 @@ final class ReplicaSet {
                             <= host.scheduler.room() - (long) host.scheduler.pagesUsed() * PageHashes.PAGE_POSITIONS;
             if (guest.sharing.isAtWork() && !fit) {
                 host.scheduler.connector().makeRoom(positions);
-                host.feed(new Scheduler.Input.Tick());
+                host.feed(new SchedulerInput.Tick());
             } else if (!fit || guest.sharing.isDisplacedBy(host.sharing)) {
                 guest.sharing.close();
             }

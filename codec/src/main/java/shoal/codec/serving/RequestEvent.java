@@ -1,5 +1,7 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerEffect;
+
 import shoal.codec.wire.SessionToken;
 
 import shoal.codec.wire.StopReason;
@@ -22,7 +24,7 @@ public sealed interface RequestEvent {
     /** Its first micro-batch is sent. */
     record Started() implements RequestEvent {}
 
-    /** As {@link Scheduler.Effect.PromptRead}. */
+    /** As {@link SchedulerEffect.PromptRead}. */
     record PromptRead(int cached, List<SessionToken> scores) implements RequestEvent {}
 
     /**

@@ -1,12 +1,13 @@
 package shoal.codec.serving;
 
+import shoal.codec.pipeline.SchedulerRequest;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.pipeline.KvConnector;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ChosenToken;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
@@ -137,9 +138,9 @@ final class RequestState {
     }
 
     /** What a scheduler needs to go on with it. */
-    Scheduler.Request sequence(long under, EngineSettings settings) {
+    SchedulerRequest sequence(long under, EngineSettings settings) {
         List<ChosenToken> answer = answer();
-        return new Scheduler.Request(
+        return new SchedulerRequest(
                 under,
                 Stream.concat(request.prompt().stream(), answer.stream().map(ChosenToken::id))
                         .toList(),

@@ -8,7 +8,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerInput;
 
 class MicroBatchBuilderTest {
     private final ScriptedStages stages = new ScriptedStages(8, 8, Drafting.NONE);
@@ -97,7 +97,7 @@ class MicroBatchBuilderTest {
         stages.ready(1, 1000);
         stages.submit(1, 900, 1);
         stages.submit(2, 900, 1);
-        stages.feed(new Input.Submit(request(3, 900, 1, "ann")));
+        stages.feed(new SchedulerInput.Submit(request(3, 900, 1, "ann")));
         assertEquals(
                 "[, 3:0-64, 2:0-64, 3:64-128, 1:128-192]",
                 Stream.generate(stages::back).limit(5).toList().toString());
@@ -108,9 +108,9 @@ class MicroBatchBuilderTest {
         stages.ready(1, 1000);
         IntStream.rangeClosed(1, 5).forEach(session -> stages.submit(session, 2, 99));
         stages.lengths(9);
-        stages.feed(new Input.Submit(request(6, 50, 1, "ann")));
+        stages.feed(new SchedulerInput.Submit(request(6, 50, 1, "ann")));
         assertEquals("1+1+1+1+1 50 1+1+1+1+1", stages.lengths(3));
-        stages.feed(new Input.Submit(request(7, 50, 1, "ann")));
+        stages.feed(new SchedulerInput.Submit(request(7, 50, 1, "ann")));
         assertEquals("1+1+1+1+1 1+1+1+1+1+3 1+1+1+1+1+6 1+1+1+1+1+9 32 1+1+1+1+1 1+1+1+1+1", stages.lengths(7));
     }
 }

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerInput;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.SamplingState;
 
@@ -25,8 +25,8 @@ class SchedulerFaultsTest {
         stages.pass(Duration.ofSeconds(20));
         stages.submit(2, 4, 9);
         assertEquals(40_000, stages.millisLeft());
-        assertEquals("Finish(2, STOP)", stages.feed(new Input.Enough(2)));
-        stages.feed(new Input.Advanced());
+        assertEquals("Finish(2, STOP)", stages.feed(new SchedulerInput.Enough(2)));
+        stages.feed(new SchedulerInput.Advanced());
         assertEquals(60_000, stages.millisLeft());
         assertEquals(
                 "Fail(1, LOST, the swarm has no stages yet, and no machine took over within 60 s. Switch that machine on, or let another one join; shoal status says what is missing.)",
@@ -49,13 +49,13 @@ class SchedulerFaultsTest {
         stages.ready(2, 100);
         stages.submit(1, 4, 9);
         stages.back();
-        assertEquals("", stages.feed(new Input.Lost("gone")));
+        assertEquals("", stages.feed(new SchedulerInput.Lost("gone")));
         assertEquals(0, scheduler.asItStands(1).maxRecoveries());
         assertEquals(5, scheduler.asItStands(1).tokens().size());
-        assertEquals("", stages.feed(new Input.Ready(stages.epoch, 2, 100, Set.of(), Map.of(), true)));
+        assertEquals("", stages.feed(new SchedulerInput.Ready(stages.epoch, 2, 100, Set.of(), Map.of(), true)));
         assertEquals("replay 1:0-4", stages.ready(2, 100, 1));
         assertEquals("1:0-5", stages.fail(ErrorCode.NOT_FOUND, 1));
-        assertEquals("Fail(1, LOST, gone. Ask again.)", stages.feed(new Input.Lost("gone")));
+        assertEquals("Fail(1, LOST, gone. Ask again.)", stages.feed(new SchedulerInput.Lost("gone")));
         assertNull(scheduler.asItStands(1));
     }
 
@@ -77,7 +77,7 @@ class SchedulerFaultsTest {
         assertEquals("", stages.fail(ErrorCode.WAITING, 1));
         assertEquals("", stages.fail(ErrorCode.NOT_FOUND, 1));
         assertEquals(1, scheduler.asItStands(1).maxRecoveries());
-        assertEquals("1:0-64; 1:64-100", stages.feed(new Input.Resume(1)));
+        assertEquals("1:0-64; 1:64-100", stages.feed(new SchedulerInput.Resume(1)));
         stages.lengths(2);
         stages.fail(ErrorCode.WAITING, 1);
         assertEquals(60_000, stages.millisLeft());
@@ -98,7 +98,7 @@ class SchedulerFaultsTest {
         long patience = stages.millisLeft();
         assertEquals(2000 + 2 * 16 * 10 + 16 * (3 * 26 + 3) * (1 + 16 / 256.0), patience, 50);
         stages.pass(Duration.ofSeconds(1));
-        stages.feed(new Input.Computing());
+        stages.feed(new SchedulerInput.Computing());
         assertEquals(patience, stages.millisLeft());
         stages.submit(3, 16, 1);
         stages.back();

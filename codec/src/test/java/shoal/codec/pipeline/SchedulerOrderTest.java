@@ -13,8 +13,8 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
-import shoal.codec.pipeline.Scheduler.Effect;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerEffect;
+import shoal.codec.pipeline.SchedulerInput;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
 
@@ -28,25 +28,25 @@ class SchedulerOrderTest {
             PIPELINE, new Scheduler.Settings(1, 4, 4, 0, Duration.ofSeconds(60)), (tokens, most) -> new int[0]);
     private long nowNanos;
 
-    private List<Effect> feed(Input input, long micros) {
+    private List<SchedulerEffect> feed(SchedulerInput input, long micros) {
         nowNanos += micros * 1000;
         return List.copyOf(scheduler.handle(input, nowNanos));
     }
 
-    private static int number(List<Effect> effects) {
+    private static int number(List<SchedulerEffect> effects) {
         return effects.stream()
-                .filter(effect -> effect instanceof Effect.Send(BatchFrame.TokenBatch _))
-                .map(effect -> (BatchFrame.TokenBatch) ((Effect.Send) effect).frame())
+                .filter(effect -> effect instanceof SchedulerEffect.Send(BatchFrame.TokenBatch _))
+                .map(effect -> (BatchFrame.TokenBatch) ((SchedulerEffect.Send) effect).frame())
                 .findFirst()
                 .orElseThrow()
                 .head()
                 .number();
     }
 
-    private List<Effect> back(List<Effect> sent, int position, long micros) {
+    private List<SchedulerEffect> back(List<SchedulerEffect> sent, int position, long micros) {
         var token = new SessionToken(SESSION, position, 20, 0, List.of(), SamplingState.START);
         return feed(
-                new Input.Done(new BatchFrame.TokensSampled(
+                new SchedulerInput.Done(new BatchFrame.TokensSampled(
                         PIPELINE,
                         Epoch.FIRST,
                         number(sent),
@@ -58,21 +58,21 @@ class SchedulerOrderTest {
     @Test
     void theNextStepGoesOutBeforeTheTokenIsTold() {
         feed(
-                new Input.Submit(new Scheduler.Request(
+                new SchedulerInput.Submit(new SchedulerRequest(
                         SESSION, PROMPT, PROMPT.size(), SamplingState.START, 3, Set.of(), Sampling.GREEDY, 0, "user")),
                 0);
-        List<Effect> canary = feed(new Input.Ready(Epoch.FIRST, 2, 100, Set.of(0, 1), Map.of(), false), 0);
-        List<Effect> prompt = back(canary, 0, 50_000);
-        List<Effect> second = back(prompt, PROMPT.size(), 40_000);
-        assertInstanceOf(Effect.Send.class, second.getFirst());
-        assertInstanceOf(Effect.Emit.class, second.getLast());
+        List<SchedulerEffect> canary = feed(new SchedulerInput.Ready(Epoch.FIRST, 2, 100, Set.of(0, 1), Map.of(), false), 0);
+        List<SchedulerEffect> prompt = back(canary, 0, 50_000);
+        List<SchedulerEffect> second = back(prompt, PROMPT.size(), 40_000);
+        assertInstanceOf(SchedulerEffect.Send.class, second.getFirst());
+        assertInstanceOf(SchedulerEffect.Emit.class, second.getLast());
         assertEquals(0, scheduler.hops().seen(), "neither the canary nor the prompt is a token of an answer");
-        List<Effect> third = back(second, PROMPT.size() + 1, 3_300);
+        List<SchedulerEffect> third = back(second, PROMPT.size() + 1, 3_300);
         assertEquals(1, scheduler.hops().seen());
         assertEquals(1_000, scheduler.hops().micros(0.5), "3,300 less 300 of computing, over three ways");
-        List<Effect> last = back(third, PROMPT.size() + 2, 900);
+        List<SchedulerEffect> last = back(third, PROMPT.size() + 2, 900);
         assertEquals(2, scheduler.hops().seen());
         assertEquals(200, scheduler.hops().micros(0.5));
-        assertInstanceOf(Effect.Finish.class, last.getLast());
+        assertInstanceOf(SchedulerEffect.Finish.class, last.getLast());
     }
 }

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerInput;
 
 /** Answers that lack pages, or a place in the queue. */
 class SchedulerRoomTest {
@@ -20,7 +20,7 @@ class SchedulerRoomTest {
     @Test
     void anAnswerThatOutgrowsThePagesLetsTheNextOneRunAndEndsAfterAMinute() {
         stages.ready(1, 2);
-        stages.feed(new Input.TakeOver(request(1, 32, 9, ""), false));
+        stages.feed(new SchedulerInput.TakeOver(request(1, 32, 9, ""), false));
         stages.submit(2, 10, 1);
         assertEquals("release [1]; 2:0-10; token of 1", stages.back());
         assertEquals(1, scheduler.outgrown());
@@ -36,9 +36,9 @@ class SchedulerRoomTest {
     @Test
     void aConversationThatIsTooLongWaitsWhileLargerStagesLoad() {
         stages.ready(1, 2);
-        stages.feed(new Input.TakeOver(request(1, 48, 9, ""), false));
+        stages.feed(new SchedulerInput.TakeOver(request(1, 48, 9, ""), false));
         stages.pass(Duration.ofSeconds(50));
-        stages.feed(new Input.Advanced());
+        stages.feed(new SchedulerInput.Advanced());
         assertEquals(60_000, stages.millisLeft());
         assertEquals("1:0-48", stages.ready(1, 3));
         assertEquals("", scheduler.awaited());
@@ -47,7 +47,7 @@ class SchedulerRoomTest {
     @Test
     void aConversationThatNoStagesHoldIsToldTheRemedy() {
         stages.ready(1, 2);
-        stages.feed(new Input.TakeOver(request(1, 33, 9, ""), false));
+        stages.feed(new SchedulerInput.TakeOver(request(1, 33, 9, ""), false));
         assertEquals(
                 "Fail(1, CONTEXT, the machines that are left hold a context of 32 tokens, and this conversation has 33. Add a machine, or begin a shorter conversation)",
                 stages.expire());
@@ -84,7 +84,7 @@ class SchedulerRoomTest {
     void theQueueHoldsWhatWillRunFirstWhileTheStagesAreGone() {
         stages.ready(1, 100);
         stages.submit(1, 1, 9);
-        stages.feed(new Input.Lost("gone"));
+        stages.feed(new SchedulerInput.Lost("gone"));
         IntStream.rangeClosed(2, 20).forEach(session -> stages.submit(session, 1, 9));
         assertEquals(16, scheduler.size());
     }
@@ -92,10 +92,10 @@ class SchedulerRoomTest {
     @Test
     void aFullQueueHasAFewPlacesForEachOtherUser() {
         IntStream.rangeClosed(1, 20).forEach(session -> stages.submit(session, 1, 9));
-        IntStream.range(30, 40).forEach(session -> stages.feed(new Input.Submit(request(session, 1, 9, "ann"))));
+        IntStream.range(30, 40).forEach(session -> stages.feed(new SchedulerInput.Submit(request(session, 1, 9, "ann"))));
         assertEquals(16 + QueueLimits.FEW, scheduler.size());
         IntStream.range(40, 140)
-                .forEach(session -> stages.feed(new Input.Submit(request(session, 1, 9, "guest " + session))));
+                .forEach(session -> stages.feed(new SchedulerInput.Submit(request(session, 1, 9, "guest " + session))));
         assertEquals(16 + QueueLimits.RESERVE, scheduler.size());
     }
 
@@ -108,19 +108,19 @@ class SchedulerRoomTest {
         assertFalse(scheduler.prompt(1).isAtRest());
         stages.back();
         assertEquals(
-                new Scheduler.Chunk(32, List.of(42_000)), scheduler.prompt(1).lastChunk());
+                new PrefillProgress.Chunk(32, List.of(42_000)), scheduler.prompt(1).lastChunk());
         assertEquals(94 * 16 - 600, scheduler.prompt(1).sparePositions());
         assertEquals("[592, 0, 528, 512, 288]", scheduler.prompt(1).landmarks().toString());
-        stages.feed(new Input.ReadElsewhere(1, 32, 320));
+        stages.feed(new SchedulerInput.ReadElsewhere(1, 32, 320));
         assertEquals(List.of(320), scheduler.prompt(1).snapshots());
         assertEquals(SnapshotPlan.LEAST_STATES, scheduler.statesUsed());
         scheduler.pausingPrompts(_ -> 1000);
-        stages.feed(new Input.Tick());
+        stages.feed(new SchedulerInput.Tick());
         stages.lengths(5);
         assertNull(scheduler.prompt(1));
         stages.finish();
         assertEquals(4, scheduler.statesUsed());
-        assertEquals("release [1]", stages.feed(new Input.MakeRoom(1500)));
+        assertEquals("release [1]", stages.feed(new SchedulerInput.MakeRoom(1500)));
     }
 
     @Test
@@ -139,7 +139,7 @@ class SchedulerRoomTest {
     void anAnswerAtTheEndOfTheMemoryWaitsForMore() {
         stages.traits = new StageTraits(List.of(), 256, false, false, 0, 32);
         stages.ready(1, 2);
-        stages.feed(new Input.TakeOver(request(1, 31, 9, ""), false));
+        stages.feed(new SchedulerInput.TakeOver(request(1, 31, 9, ""), false));
         stages.finish();
         assertEquals("1:0-33", stages.ready(1, 3));
     }

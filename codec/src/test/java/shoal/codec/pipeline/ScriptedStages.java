@@ -16,8 +16,8 @@ import java.util.StringJoiner;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.Epoch;
-import shoal.codec.pipeline.Scheduler.Effect;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerEffect;
+import shoal.codec.pipeline.SchedulerInput;
 import shoal.codec.serving.Brief;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
@@ -42,7 +42,7 @@ final class ScriptedStages {
     /** The sessions whose samplers the last stage knows. */
     final List<Long> opened = new ArrayList<>();
 
-    Effect.Guess guess;
+    SchedulerEffect.Guess guess;
     private long nowNanos = Duration.ofSeconds(1).toNanos();
 
     ScriptedStages(int maxActive, int maxQueued, Drafting drafting) {
@@ -51,8 +51,8 @@ final class ScriptedStages {
     }
 
     /** No two sessions' prompts begin alike. It survives one loss. */
-    static Scheduler.Request request(int session, int prompt, int maxTokens, String user) {
-        return new Scheduler.Request(
+    static SchedulerRequest request(int session, int prompt, int maxTokens, String user) {
+        return new SchedulerRequest(
                 session,
                 Collections.nCopies(prompt, 100 + session),
                 prompt,
@@ -65,7 +65,7 @@ final class ScriptedStages {
     }
 
     String submit(int session, int prompt, int maxTokens) {
-        return feed(new Input.Submit(request(session, prompt, maxTokens, "")));
+        return feed(new SchedulerInput.Submit(request(session, prompt, maxTokens, "")));
     }
 
     String ready(int stages, int pages, Integer... fresh) {
@@ -75,14 +75,14 @@ final class ScriptedStages {
     String ready(int stages, int pages, boolean tried, Integer... fresh) {
         epoch = epoch.next();
         underWay.clear();
-        return feed(new Input.Ready(epoch, stages, pages, Set.of(fresh), Map.of(), tried, traits));
+        return feed(new SchedulerInput.Ready(epoch, stages, pages, Set.of(fresh), Map.of(), tried, traits));
     }
 
     /** Lets the scheduler learn the stages' times, and leaves nothing behind. */
     void warmUp() {
         submit(99, 100, 12);
         finish();
-        feed(new Input.DropKept());
+        feed(new SchedulerInput.DropKept());
     }
 
     /** The oldest micro-batch comes back. */
@@ -101,7 +101,7 @@ final class ScriptedStages {
         int millis = 10 + head.slices().stream().mapToInt(Slice::tokenCount).sum() / tokensPerMilli;
         int stages = head.lastStage() + 1;
         pass(Duration.ofMillis((long) stages * millis + linkMillis));
-        return feed(new Input.Done(new BatchFrame.TokensSampled(
+        return feed(new SchedulerInput.Done(new BatchFrame.TokensSampled(
                 7, head.epoch(), head.number(), Collections.nCopies(stages, 1000 * millis), tokens)));
     }
 
@@ -125,7 +125,7 @@ final class ScriptedStages {
     String fail(ErrorCode code, long session) {
         BatchHead head = underWay.remove();
         return feed(
-                new Input.Failed(new BatchFrame.StageFailed(7, head.epoch(), head.number(), List.of(session), code, "no")));
+                new SchedulerInput.Failed(new BatchFrame.StageFailed(7, head.epoch(), head.number(), List.of(session), code, "no")));
     }
 
     void pass(Duration time) {
@@ -138,28 +138,28 @@ final class ScriptedStages {
 
     String expire() {
         nowNanos = scheduler.deadlineNanos();
-        return feed(new Input.Tick());
+        return feed(new SchedulerInput.Tick());
     }
 
-    String feed(Input input) {
+    String feed(SchedulerInput input) {
         return scheduler.handle(input, nowNanos).stream()
                 .map(this::take)
                 .filter(text -> !text.isEmpty())
                 .collect(Collectors.joining("; "));
     }
 
-    private String take(Effect effect) {
+    private String take(SchedulerEffect effect) {
         return switch (effect) {
-            case Effect.Send(BatchFrame.TokenBatch batch) -> send(batch.head());
-            case Effect.SendAgain(BatchFrame.Replay replay) -> "replay " + send(replay.head());
-            case Effect.Send(BatchFrame.OpenSequence open) -> {
+            case SchedulerEffect.Send(BatchFrame.TokenBatch batch) -> send(batch.head());
+            case SchedulerEffect.SendAgain(BatchFrame.Replay replay) -> "replay " + send(replay.head());
+            case SchedulerEffect.Send(BatchFrame.OpenSequence open) -> {
                 opened.add(open.session());
                 yield "";
             }
-            case Effect.Send _, Effect.Proven _ -> "";
-            case Effect.Release(BatchFrame.Release release) -> "release " + release.sessions();
-            case Effect.Emit emit -> "token of " + emit.session();
-            case Effect.Guess wish -> {
+            case SchedulerEffect.Send _, SchedulerEffect.Proven _ -> "";
+            case SchedulerEffect.Release(BatchFrame.Release release) -> "release " + release.sessions();
+            case SchedulerEffect.Emit emit -> "token of " + emit.session();
+            case SchedulerEffect.Guess wish -> {
                 guess = wish;
                 yield "guess " + wish.most() + " after " + wish.tokens().size();
             }

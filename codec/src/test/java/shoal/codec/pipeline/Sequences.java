@@ -20,7 +20,7 @@ final class Sequences {
     }
 
     static Sequence sequence(String user, List<Integer> tokens, int promptSize, Sampling sampling, boolean scored) {
-        return new Sequence(new Scheduler.Request(
+        return new Sequence(new SchedulerRequest(
                 1, tokens, promptSize, SamplingState.START, 100, Set.of(), sampling, 1, user, scored));
     }
 }

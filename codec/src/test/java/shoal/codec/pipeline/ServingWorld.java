@@ -161,7 +161,7 @@ final class ServingWorld extends PlainSurroundings {
 
     /** What came of a request. */
     static final class Answer {
-        final Scheduler.Request request;
+        final SchedulerRequest request;
         final List<Integer> tokens = new ArrayList<>();
         final List<Long> times = new ArrayList<>();
         String end = "";
@@ -169,7 +169,7 @@ final class ServingWorld extends PlainSurroundings {
         int cached;
         final List<Float> scores = new ArrayList<>();
 
-        Answer(Scheduler.Request request) {
+        Answer(SchedulerRequest request) {
             this.request = request;
         }
 
@@ -237,7 +237,7 @@ final class ServingWorld extends PlainSurroundings {
         scheduler.withDraftModel();
     }
 
-    private void guessLater(Scheduler.Effect.Guess wish) {
+    private void guessLater(SchedulerEffect.Guess wish) {
         Answer answer = answers.get(wish.session());
         List<Integer> said =
                 expected.computeIfAbsent(wish.session(), _ -> ServingWorld.undisturbed(answer.request, stages));
@@ -249,7 +249,7 @@ final class ServingWorld extends PlainSurroundings {
         simulation.at(
                 draftBusyUntil,
                 () -> driver.feed(new EngineInput.Drafted(
-                        NUMBER, new Scheduler.Input.Proposed(wish.session(), wish.line(), guesses))));
+                        NUMBER, new SchedulerInput.Proposed(wish.session(), wish.line(), guesses))));
     }
 
     /** The second of four stages has attention layers only. */
@@ -316,7 +316,7 @@ final class ServingWorld extends PlainSurroundings {
     Answer submit(long session, List<Integer> prompt, int maxTokens, boolean looksBack, String user, boolean scored) {
         Sampling sampling =
                 looksBack ? Sampling.GREEDY.withPenalties(new Sampling.Penalties(64, 1.5f, 0, 0)) : Sampling.GREEDY;
-        var request = new Scheduler.Request(
+        var request = new SchedulerRequest(
                 session,
                 prompt,
                 prompt.size(),
@@ -482,7 +482,7 @@ final class ServingWorld extends PlainSurroundings {
                 toStage(-1, ids.indexOf(node), frame);
             }
             case EngineEffect.Tell(long request, RequestEvent event) -> hear(request, event);
-            case EngineEffect.Draft(long _, Scheduler.Effect.Guess wish, int _, var _, var _) -> guessLater(wish);
+            case EngineEffect.Draft(long _, SchedulerEffect.Guess wish, int _, var _, var _) -> guessLater(wish);
             case KvMover.KeepPrefix(KvMover.Prefix prefix, var _)
             when keepsPrefixes ->
                 files.put(
@@ -684,7 +684,7 @@ final class ServingWorld extends PlainSurroundings {
         simulation.runUntil(condition, Duration.ofHours(3));
     }
 
-    static List<Integer> undisturbed(Scheduler.Request request, int stages) {
+    static List<Integer> undisturbed(SchedulerRequest request, int stages) {
         int most = request.maxTokens() - (request.tokens().size() - request.promptSize());
         return HashModel.undisturbed(request.tokens(), _ -> 0, most, request.endTokens(), request.sampling(), stages);
     }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.draft.StepCosts;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerInput;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.SamplingState;
 import shoal.codec.wire.Slice;
@@ -117,6 +117,6 @@ class SpeculativeDecodingTest {
         asking.scheduler.withDraftModel();
         asking.submit(1, 4, 3);
         asking.back();
-        assertEquals("1:4-6", asking.feed(new Input.Guessed(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
+        assertEquals("1:4-6", asking.feed(new SchedulerInput.Guessed(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
     }
 }

@@ -1,5 +1,9 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.pipeline.SchedulerEffect;
+
+import shoal.codec.pipeline.SchedulerInput;
+
 import shoal.codec.wire.JournalFrame;
 
 import java.time.Duration;
@@ -189,7 +193,7 @@ final class SimCoordinator extends SimSurroundings {
             case EngineEffect.CloseStage(NodeId id, Command.ExecuteTask task) ->
                 stream(cluster.host(id))
                         .send(far -> model.node(cluster.host(id)).execute(task, far));
-            case EngineEffect.Draft(long engine, Scheduler.Effect.Guess wish, int _, var _, var _) -> {
+            case EngineEffect.Draft(long engine, SchedulerEffect.Guess wish, int _, var _, var _) -> {
                 List<Proposal> drafts = cluster.draft(wish.tokens(), wish.most()).stream()
                         .map(token -> new Proposal(token, Proposal.Source.MODEL))
                         .toList();
@@ -197,7 +201,7 @@ final class SimCoordinator extends SimSurroundings {
                         .after(
                                 3,
                                 () -> feed(new EngineInput.Drafted(
-                                        engine, new Scheduler.Input.Proposed(wish.session(), wish.line(), drafts))));
+                                        engine, new SchedulerInput.Proposed(wish.session(), wish.line(), drafts))));
             }
             case EngineEffect.Doubt(List<NodeId> suspects, String why) ->
                 suspects.forEach(node -> feed(new CoordinatorInput.Placement(new UpkeepInput.Doubted(node, why))));

@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.pipeline.SchedulerInput;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -39,7 +41,6 @@ import shoal.codec.audit.StageSetup;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.command.CommandException;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingState;
@@ -101,7 +102,7 @@ class StageAuditTranscriptsTest {
                 assertTrue(loop.scheduler.acceptedTokens() > 0, "guesses were right");
                 assertTrue(loop.scheduler.acceptedTokens() < loop.scheduler.draftedTokens(), "guesses were wrong");
 
-                loop.scheduler.handle(new Scheduler.Input.DropKept(), 0);
+                loop.scheduler.handle(new SchedulerInput.DropKept(), 0);
                 assertEquals(0, loop.scheduler.kept());
             } finally {
                 layers.forEach(Stage::close);

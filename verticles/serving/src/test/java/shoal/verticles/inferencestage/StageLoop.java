@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.pipeline.SchedulerRequest;
+
 import shoal.codec.wire.BatchFrame;
 
 import shoal.codec.wire.KvCacheFrame;
@@ -32,8 +34,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.pipeline.CopiedPages;
 import shoal.codec.pipeline.Scheduler;
-import shoal.codec.pipeline.Scheduler.Effect;
-import shoal.codec.pipeline.Scheduler.Input;
+import shoal.codec.pipeline.SchedulerEffect;
+import shoal.codec.pipeline.SchedulerInput;
 import shoal.codec.pipeline.StageTraits;
 import shoal.codec.prefix.KvMessage;
 import shoal.codec.wire.ActivationType;
@@ -69,10 +71,10 @@ final class StageLoop implements AutoCloseable {
     /** Of the nodes that stand by, one for each stage. */
     private final KvBackupStore[] shelves;
 
-    private final ArrayDeque<Input> inputs = new ArrayDeque<>();
+    private final ArrayDeque<SchedulerInput> inputs = new ArrayDeque<>();
     final Map<Long, List<Integer>> said = new HashMap<>();
     final Map<Long, String> ended = new HashMap<>();
-    final Map<Long, Effect.PromptRead> read = new HashMap<>();
+    final Map<Long, SchedulerEffect.PromptRead> read = new HashMap<>();
     private Epoch epoch = Epoch.FIRST;
     private long now;
     float lastLogProbability;
@@ -147,7 +149,7 @@ final class StageLoop implements AutoCloseable {
                 .toList();
         var traits = new StageTraits(
                 rooms, BatchHead.MAX_TOKENS, layers.getLast().draftBlock() != null, false, 0, Integer.MAX_VALUE);
-        inputs.add(new Input.Ready(epoch, layers.size(), 1000, fresh, copies, false, traits));
+        inputs.add(new SchedulerInput.Ready(epoch, layers.size(), 1000, fresh, copies, false, traits));
     }
 
     /** Requests from now on are transcribed. */
@@ -159,8 +161,8 @@ final class StageLoop implements AutoCloseable {
     }
 
     void takeOver(int... lost) {
-        inputs.removeIf(input -> input instanceof Input.Done || input instanceof Input.Failed); // under way
-        inputs.add(new Input.Lost("a machine is gone"));
+        inputs.removeIf(input -> input instanceof SchedulerInput.Done || input instanceof SchedulerInput.Failed); // under way
+        inputs.add(new SchedulerInput.Lost("a machine is gone"));
         var copies = new HashMap<Integer, CopiedPages>();
         for (int stage : lost) {
             stages[stage].close();
@@ -177,7 +179,7 @@ final class StageLoop implements AutoCloseable {
 
     void submit(long session, List<Integer> prompt, Sampling sampling, boolean scored) {
         said.put(session, new ArrayList<>());
-        var request = new Scheduler.Request(
+        var request = new SchedulerRequest(
                 session,
                 prompt,
                 prompt.size(),
@@ -188,12 +190,12 @@ final class StageLoop implements AutoCloseable {
                 recoveries,
                 "user",
                 scored);
-        inputs.add(transcribes ? new Input.SubmitTranscribed(request) : new Input.Submit(request));
+        inputs.add(transcribes ? new SchedulerInput.SubmitTranscribed(request) : new SchedulerInput.Submit(request));
     }
 
     /** @return false when nothing is left to do */
     boolean step() {
-        Input input = inputs.poll();
+        SchedulerInput input = inputs.poll();
         if (input == null) {
             return false;
         }
@@ -207,40 +209,40 @@ final class StageLoop implements AutoCloseable {
         StageExpertPaging.Deferral first = deferrals.poll();
         if (first != null) {
             first.experts().join();
-            first.sessions().forEach(session -> inputs.add(new Input.Resume(session)));
+            first.sessions().forEach(session -> inputs.add(new SchedulerInput.Resume(session)));
         }
         return first != null;
     }
 
-    private void carryOut(Effect effect) {
+    private void carryOut(SchedulerEffect effect) {
         switch (effect) {
-            case Effect.Send(Frame frame) -> take(0, frame);
-            case Effect.SendAgain(BatchFrame.Replay replay) -> {
+            case SchedulerEffect.Send(Frame frame) -> take(0, frame);
+            case SchedulerEffect.SendAgain(BatchFrame.Replay replay) -> {
                 replayed++;
                 take(replay.head().stage(), replay);
             }
-            case Effect.Release(BatchFrame.Release release) -> {
+            case SchedulerEffect.Release(BatchFrame.Release release) -> {
                 for (PipelineStage stage : stages) {
                     stage.release(release);
                 }
             }
-            case Effect.PromptRead prompt -> read.put(prompt.session(), prompt);
-            case Effect.Emit emit -> {
+            case SchedulerEffect.PromptRead prompt -> read.put(prompt.session(), prompt);
+            case SchedulerEffect.Emit emit -> {
                 said.get(emit.session()).add(emit.token());
                 lastLogProbability = emit.logProbability();
             }
-            case Effect.Finish(long session, StopReason reason) -> ended.put(session, reason.name());
-            case Effect.Fail fail when mayFail -> ended.put(fail.session(), fail.message());
-            case Effect.Fail fail -> throw new AssertionError(fail.toString());
-            case Effect.Trouble trouble -> throw new AssertionError(trouble.toString());
-            case Effect.Proven _ -> {}
-            case Effect.Guess wish -> {
+            case SchedulerEffect.Finish(long session, StopReason reason) -> ended.put(session, reason.name());
+            case SchedulerEffect.Fail fail when mayFail -> ended.put(fail.session(), fail.message());
+            case SchedulerEffect.Fail fail -> throw new AssertionError(fail.toString());
+            case SchedulerEffect.Trouble trouble -> throw new AssertionError(trouble.toString());
+            case SchedulerEffect.Proven _ -> {}
+            case SchedulerEffect.Guess wish -> {
                 int from = wish.tokens().size();
                 List<Integer> drafts = IntStream.range(from, from + wish.most())
                         .map(Objects.requireNonNull(draftModel))
                         .boxed()
                         .toList();
-                inputs.addFirst(new Input.Guessed(wish.session(), wish.line(), from, drafts));
+                inputs.addFirst(new SchedulerInput.Guessed(wish.session(), wish.line(), from, drafts));
             }
         }
     }
@@ -276,7 +278,7 @@ final class StageLoop implements AutoCloseable {
         };
         switch (result) {
             case null -> {}
-            case BatchFrame.TokensSampled sampled -> inputs.add(new Input.Done(timed(sampled)));
+            case BatchFrame.TokensSampled sampled -> inputs.add(new SchedulerInput.Done(timed(sampled)));
             case BatchFrame.StageFailed failed -> {
                 failures++;
                 if (failed.code() == ErrorCode.WAITING) {
@@ -285,7 +287,7 @@ final class StageLoop implements AutoCloseable {
                             .takeDeferral(failed.sessions())
                             .orElseThrow());
                 }
-                inputs.add(new Input.Failed(failed));
+                inputs.add(new SchedulerInput.Failed(failed));
             }
             default -> take(stage + 1, result);
         }

@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.pipeline.SchedulerEffect;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -103,7 +105,7 @@ public final class DraftModel implements AutoCloseable {
     }
 
     ModelDrafter drafterOf(EngineEffect.Draft question) {
-        Scheduler.Effect.Guess wish = question.wish();
+        SchedulerEffect.Guess wish = question.wish();
         Context context = drafters.remove(wish.session());
         if (context == null) {
             int[] text = wish.tokens().stream().mapToInt(Integer::intValue).toArray();

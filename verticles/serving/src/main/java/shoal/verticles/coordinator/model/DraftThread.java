@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.model;
 
+import shoal.codec.pipeline.SchedulerEffect;
+
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,7 +18,6 @@ import shoal.bridge.generate.DraftAnswers;
 import shoal.bridge.model.sampling.TokenHistory;
 import shoal.bridge.model.text.Tokenizer;
 import shoal.codec.draft.Proposal;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.serving.EngineEffect;
 
 /** Answers the scheduler's questions for drafts, away from the event loop. It owns the draft model, and has a thread only while it is asked. */
@@ -67,7 +68,7 @@ public final class DraftThread implements AutoCloseable {
         if (thread.isShutdown()) {
             return;
         }
-        Scheduler.Effect.Guess wish = question.wish();
+        SchedulerEffect.Guess wish = question.wish();
         DraftModel asked = wish.most() > 0 ? model : null;
         thread.execute(() -> {
             List<Proposal> drafts = List.of();

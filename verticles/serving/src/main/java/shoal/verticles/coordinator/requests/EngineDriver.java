@@ -1,5 +1,7 @@
 package shoal.verticles.coordinator.requests;
 
+import shoal.codec.pipeline.SchedulerInput;
+
 import shoal.codec.wire.ExpertFrame;
 
 import io.vertx.core.Future;
@@ -14,7 +16,6 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.NodeId;
 import shoal.codec.draft.Proposal;
-import shoal.codec.pipeline.Scheduler;
 import shoal.codec.serving.CheckOutcome;
 import shoal.codec.serving.Engine;
 import shoal.codec.serving.EngineEffect;
@@ -77,7 +78,7 @@ public final class EngineDriver {
     private void answer(EngineEffect.Draft question, List<Proposal> proposals) {
         driver.feed(new EngineInput.Drafted(
                 question.engine(),
-                new Scheduler.Input.Proposed(
+                new SchedulerInput.Proposed(
                         question.wish().session(), question.wish().line(), proposals)));
     }
 
