@@ -140,7 +140,7 @@ final class HolderRig implements AutoCloseable {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("log").toFile())
                 .start();
-        metainfo = rendezvous.store().adopt(model).metainfo();
+        metainfo = rendezvous.store().adoption().adopt(model).metainfo();
         var order = new Command.ShareExperts(
                 metainfo.piecesRoot(),
                 "mixture.gguf",

@@ -1,5 +1,7 @@
 package shoal.bench.scale;
 
+import shoal.codec.base.ContextLengths;
+
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.List;
@@ -18,7 +20,6 @@ import shoal.codec.gguf.LayerWeights;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.PlacementPlan;
 import shoal.codec.pipeline.PlacementPlanner;
 
@@ -91,6 +92,6 @@ public final class PlacementCommand extends BenchCommand {
                         LinkTimes.LOCAL,
                         sequences,
                         false,
-                        CutCosts.even(layers, POSITION_BYTES, MemoryAccount.USUAL_CONTEXT)));
+                        CutCosts.even(layers, POSITION_BYTES, ContextLengths.USUAL)));
     }
 }

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -113,8 +115,8 @@ public final class Fitting {
 
     /** A plan with room for any coding agent, or else for {@link MemoryAccount#ROOMY_CONTEXT}, if one is about as fast as this fit; otherwise the fit. */
     public Fit roomy(Fit fit) {
-        Fit forAgents = roomy(fit, MemoryAccount.AGENT_CONTEXT);
-        return forAgents.context() > fit.context() ? forAgents : roomy(fit, MemoryAccount.ROOMY_CONTEXT);
+        Fit forAgents = roomy(fit, ContextLengths.AGENT);
+        return forAgents.context() > fit.context() ? forAgents : roomy(fit, ContextLengths.ROOMY);
     }
 
     private Fit roomy(Fit fit, int positions) {

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.List;
 
 /**
@@ -9,17 +11,13 @@ import java.util.List;
  * @param bytes what the machine has for these stages
  */
 public record MemoryAccount(long bytes, List<Stage> stages) {
-    /** Unless a context length is set, placements leave room for so many positions. */
-    public static final int USUAL_CONTEXT = 4096;
 
-    /** Where it costs no speed, placements leave room for so many. A coding agent's first turn has half as many. */
-    public static final int ROOMY_CONTEXT = 32_768;
 
-    /** Every coding agent works with so many positions. Placements prefer this to {@link #ROOMY_CONTEXT}. */
-    public static final int AGENT_CONTEXT = 49_152;
 
-    /** A model that fits only with fewer positions is refused. */
-    public static final int LEAST_CONTEXT = 256;
+
+
+
+
 
     /** What a machine's process takes beside layers and KV caches: the JVM, buffers of a pass, and the log of activations. */
     private static final long PROCESS_BYTES = 400_000_000;
@@ -56,12 +54,12 @@ public record MemoryAccount(long bytes, List<Stage> stages) {
      * @param chosen by the user, or 0
      */
     public static int wantedContext(int modelsOwn, int chosen) {
-        return Math.min(modelsOwn, chosen == 0 ? USUAL_CONTEXT : Math.max(chosen, LEAST_CONTEXT));
+        return Math.min(modelsOwn, chosen == 0 ? ContextLengths.USUAL : Math.max(chosen, ContextLengths.LEAST));
     }
 
     /** The context without which a model that wants so many positions does not run. */
     public static int leastContext(int wanted) {
-        return Math.min(wanted, LEAST_CONTEXT);
+        return Math.min(wanted, ContextLengths.LEAST);
     }
 
     /** The weights, and one sequence of so many positions. */

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -303,7 +305,7 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
         boolean keep = occasion == Occasion.FAILOVER;
         Fitting.Cut finest = cut(model.finest, some, keep);
         // A node that has all experts in memory does not begin to page them for a long request.
-        boolean needsLayers = Math.min(settings.neededContext, settings.longestContext) > MemoryAccount.USUAL_CONTEXT;
+        boolean needsLayers = Math.min(settings.neededContext, settings.longestContext) > ContextLengths.USUAL;
         // After a loss the same cut comes first: no node reloads layers for it.
         var fitting = new Fitting(
                 keep && model.isUnsplit ? List.of(cut(model.shards, some, true), finest) : List.of(finest),

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -371,6 +373,6 @@ final class Sequence {
 
     /** The positions that it has, or will soon have. They do not change while it waits. */
     int neededContext() {
-        return size() + Math.min(MemoryAccount.USUAL_CONTEXT / 4, request.maxTokens() - generated());
+        return size() + Math.min(ContextLengths.USUAL / 4, request.maxTokens() - generated());
     }
 }

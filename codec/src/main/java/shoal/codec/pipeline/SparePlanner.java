@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
@@ -37,7 +39,7 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
             }
         }
         CutCosts costs =
-                question.cuts().withPositions(Math.min(question.cuts().positions(), MemoryAccount.USUAL_CONTEXT));
+                question.cuts().withPositions(Math.min(question.cuts().positions(), ContextLengths.USUAL));
         var planner = new SparePlanner(new ModelParts(ranges, question.partBytes(), costs, question.privacy()), runs);
         List<Member> idle = question.candidates().stream()
                 .filter(node -> node.pinned() == null && placed.stream().noneMatch(nodes -> nodes.contains(node.id())))

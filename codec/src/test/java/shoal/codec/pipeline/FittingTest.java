@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -48,7 +50,7 @@ class FittingTest {
                 (from, to) -> from.equals(to) ? 0 : LinkTimes.LOCAL_NANOS,
                 1,
                 false,
-                CutCosts.even(LAYERS, POSITION_BYTES, MemoryAccount.USUAL_CONTEXT));
+                CutCosts.even(LAYERS, POSITION_BYTES, ContextLengths.USUAL));
         List<LayerWeights.Part> parts = LAYERS.stream()
                 .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
                 .toList();
@@ -116,14 +118,14 @@ class FittingTest {
                     .toList();
             assertEquals(fit.context(), new MemoryAccount(memories[node], stages).longestContext(fit.context()));
         }
-        assertTrue(fit.context() >= MemoryAccount.LEAST_CONTEXT);
+        assertTrue(fit.context() >= ContextLengths.LEAST);
     }
 
     @Test
     void twoModelsTogetherNeverOfferMoreThanTheMachineHas() {
         var wide = new MemoryAccount.Stage(1_000_000_000, 500_000, 0);
         var narrow = new MemoryAccount.Stage(1_000_000_000, 20_000, 0);
-        int usual = MemoryAccount.USUAL_CONTEXT;
+        int usual = ContextLengths.USUAL;
         long memory = 8_000_000_000L;
         long first = new MemoryAccount(memory, List.of(wide))
                 .beside(narrow.bytes(usual), narrow.sequenceBytes(usual), usual)

@@ -1,5 +1,7 @@
 package shoal.codec.pipeline;
 
+import shoal.codec.base.ContextLengths;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -74,7 +76,7 @@ class PlacementPolicyTest {
                     (from, to) -> from.equals(to) ? 0 : LinkTimes.LOCAL_NANOS,
                     1,
                     keep,
-                    CutCosts.even(ranges, 8192, Math.max(MemoryAccount.USUAL_CONTEXT, settings.neededContext())));
+                    CutCosts.even(ranges, 8192, Math.max(ContextLengths.USUAL, settings.neededContext())));
         });
     }
 

@@ -1,5 +1,7 @@
 package shoal.bridge.generate;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,7 +22,7 @@ import shoal.codec.pipeline.PlacementPlan;
 
 /** What a sequence takes in the stages of a model, and what travels between them, from the model's metadata alone. */
 public record ContextMemory(ModelConfig config, ModelLayout layout, CacheType type) {
-    private static final int[] USUAL_CONTEXTS = {MemoryAccount.USUAL_CONTEXT, 32_768, 131_072};
+    private static final int[] USUAL_CONTEXTS = {ContextLengths.USUAL, 32_768, 131_072};
 
     /** Bandwidth is not measured, so a link counts as one gigabit a second. */
     private static final int NANOS_PER_BYTE = 8;

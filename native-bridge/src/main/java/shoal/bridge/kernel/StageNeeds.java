@@ -1,6 +1,7 @@
 package shoal.bridge.kernel;
 
-import shoal.codec.pipeline.MemoryAccount;
+import shoal.codec.base.ContextLengths;
+
 
 /**
  * What a device should know of a stage beside its program.
@@ -14,7 +15,7 @@ public record StageNeeds(int wantedContext, int longestContext, boolean overflow
 
     /** Answers share the cache, so a short context gets the usual room too. */
     public StageNeeds {
-        wantedContext = Math.max(wantedContext, MemoryAccount.USUAL_CONTEXT);
+        wantedContext = Math.max(wantedContext, ContextLengths.USUAL);
         longestContext = Math.max(longestContext, wantedContext);
     }
 }

@@ -1,6 +1,7 @@
 package shoal.bridge.model;
 
-import java.lang.foreign.Arena;
+import shoal.bridge.library.UnreadableMemory;
+
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.function.Consumer;
@@ -22,12 +23,9 @@ public record AbsentTensors(Gguf header) implements TensorSource {
         return false;
     }
 
-    /** It has the right size, and its arena is closed, so that reading it throws. */
     @Override
     public MemorySegment place(TensorInfo tensor) {
-        try (Arena arena = Arena.ofConfined()) {
-            return MemorySegment.NULL.reinterpret(tensor.sizeBytes(), arena, null);
-        }
+        return UnreadableMemory.ofSize(tensor.sizeBytes());
     }
 
     @Override

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -69,7 +71,7 @@ record SimDimensions(
         int width = (int) Math.clamp(Math.cbrt(bytes) * 2.5, 2048, 8192);
         long layerBytes = (long) (bytes / layers);
         long positionBytes = width * (random.nextInt(4) == 0 ? 4L : 1L);
-        int context = random.nextInt(3) == 0 ? MODEL_CONTEXT : MemoryAccount.USUAL_CONTEXT;
+        int context = random.nextInt(3) == 0 ? MODEL_CONTEXT : ContextLengths.USUAL;
         double[] shares = random.doubles(random.nextInt(2, 13), 1, 3).toArray();
         double all =
                 between(random, 1, 3) * layers * (layerBytes + positionBytes * between(random, 512, MODEL_CONTEXT));

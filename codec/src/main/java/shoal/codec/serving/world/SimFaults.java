@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.base.ContextLengths;
+
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -7,7 +9,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.stream.Stream;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Succession;
 import shoal.codec.serving.CoordinatorInput;
 
@@ -29,7 +30,7 @@ final class SimFaults {
                         remaining()
                                 .filter(other -> other != host && !other.spec.stranger() && !other.spec.lies())
                                 .map(SimHost::hardware),
-                        MemoryAccount.LEAST_CONTEXT);
+                        ContextLengths.LEAST);
     }
 
     /** The machines that are not gone for good. */

@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.base.ContextLengths;
+
 import shoal.codec.wire.BatchFrame;
 
 import shoal.codec.wire.ExpertFrame;
@@ -138,7 +140,7 @@ final class SimNode {
             } else if (!isStored && host.fullDisks > 0) {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s disk is full", ErrorCode.INTERNAL));
             } else if (!loaded.contains(layers)
-                    && account(layers).longestContext(MemoryAccount.LEAST_CONTEXT) < MemoryAccount.LEAST_CONTEXT) {
+                    && account(layers).longestContext(ContextLengths.LEAST) < ContextLengths.LEAST) {
                 reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s memory is full", ErrorCode.MEMORY));
             } else {
                 loaded.add(layers);
@@ -263,7 +265,7 @@ final class SimNode {
         Map<Long, Integer> held = fresh ? backups.join(layers, task) : Map.of();
         // A toy's positions take no memory and its plans name no context, so nothing would mend a smaller offer.
         int positions = sizes.isReal()
-                ? Math.max(MemoryAccount.LEAST_CONTEXT, account(task.layers()).longestContext(Integer.MAX_VALUE / 2))
+                ? Math.max(ContextLengths.LEAST, account(task.layers()).longestContext(Integer.MAX_VALUE / 2))
                 : TOY_POSITIONS;
         return new Result.TaskAccepted(
                 task.pipeline(),

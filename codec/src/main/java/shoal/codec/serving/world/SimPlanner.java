@@ -1,5 +1,7 @@
 package shoal.codec.serving.world;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
@@ -13,7 +15,6 @@ import shoal.codec.gguf.LayerWeights;
 import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
 import shoal.codec.pipeline.Member;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.ModelParts;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.codec.pipeline.PlacementPolicy;
@@ -82,7 +83,7 @@ final class SimPlanner {
         return new PlacementPolicy(
                 new PlacementPolicy.Model(
                         weighed(sizes, cut), weighed(sizes, parts.ranges()), true, false, ExpertRegistry.NONE),
-                new PlacementPolicy.Settings("auto", sizes.context() != MemoryAccount.USUAL_CONTEXT, neededContext, 0),
+                new PlacementPolicy.Settings("auto", sizes.context() != ContextLengths.USUAL, neededContext, 0),
                 nodes.stream()
                         .filter(node -> !node.id().equals(without))
                         .map(this::facts)

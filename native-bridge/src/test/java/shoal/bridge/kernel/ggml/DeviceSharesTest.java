@@ -1,5 +1,7 @@
 package shoal.bridge.kernel.ggml;
 
+import shoal.codec.base.ContextLengths;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,7 +23,6 @@ import shoal.bridge.kernel.SplitKernels;
 import shoal.bridge.model.Batch;
 import shoal.bridge.model.ModelFile;
 import shoal.bridge.model.Stage;
-import shoal.codec.pipeline.MemoryAccount;
 
 /** Stages share the memory of devices, and move between them and the CPU in the middle of a sequence. */
 @Tag("deep")
@@ -47,7 +48,7 @@ public class DeviceSharesTest {
     }
 
     private static long bytes(Stage stage, int layers) {
-        return new MemoryPlan(((GgmlStage) stage.compiled()).program, Long.MAX_VALUE, MemoryAccount.USUAL_CONTEXT)
+        return new MemoryPlan(((GgmlStage) stage.compiled()).program, Long.MAX_VALUE, ContextLengths.USUAL)
                 .share(layers)
                 .bytes();
     }
@@ -158,8 +159,8 @@ public class DeviceSharesTest {
                     1e-3f);
             answer.goOn(2);
             assertEquals("", stage.placement());
-            assertTrue(stage.compiled().mostPositions() > MemoryAccount.USUAL_CONTEXT);
-            for (int page = 0; page < MemoryAccount.USUAL_CONTEXT / CacheShape.PAGE_POSITIONS; page++) {
+            assertTrue(stage.compiled().mostPositions() > ContextLengths.USUAL);
+            for (int page = 0; page < ContextLengths.USUAL / CacheShape.PAGE_POSITIONS; page++) {
                 step(stage, stage.openSequence());
             }
             assertTrue(stage.placement().startsWith("the experts of"), stage.placement());

@@ -1,10 +1,11 @@
 package shoal.verticles.forecast;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.verticles.hub.ModelCatalogue;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -41,7 +42,7 @@ public record ModelRecommendation(
 
     private static final List<Purpose> PURPOSES = List.of(
             new Purpose("chat", "To chat", 4096, 0),
-            new Purpose("code", "To code", 65_536, MemoryAccount.AGENT_CONTEXT),
+            new Purpose("code", "To code", 65_536, ContextLengths.AGENT),
             new Purpose("pictures", "For pictures", 4096, 0));
 
     /** What the machines must measure their speed for. */

@@ -1,5 +1,7 @@
 package shoal.verticles.forecast;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -17,7 +19,6 @@ import shoal.codec.gguf.TensorInfo;
 import shoal.codec.pipeline.CutCosts;
 import shoal.codec.pipeline.Fitting;
 import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.PlacementPlanner;
 import shoal.verticles.hub.ModelCatalogue;
 
@@ -61,8 +62,8 @@ public record ModelRequirements(
                         .toList(),
                 CutCosts.even(
                         layers,
-                        Math.min(fileBytes, CONTEXT_BYTES) / MemoryAccount.USUAL_CONTEXT / ASSUMED_LAYERS,
-                        MemoryAccount.USUAL_CONTEXT),
+                        Math.min(fileBytes, CONTEXT_BYTES) / ContextLengths.USUAL / ASSUMED_LAYERS,
+                        ContextLengths.USUAL),
                 true,
                 tokenBytes,
                 type);

@@ -371,7 +371,7 @@ final class LastCopyStoryTest {
             Pieces pieces = copy.pieces();
             for (int piece = 0; piece < pieces.count(); piece++) {
                 var data = ByteBuffer.wrap(bytes, (int) pieces.offsetOf(piece), pieces.sizeOf(piece));
-                assertTrue(store.write(copy.piecesRoot(), piece, data));
+                assertTrue(store.pieces().write(copy.piecesRoot(), piece, data));
             }
         }
 

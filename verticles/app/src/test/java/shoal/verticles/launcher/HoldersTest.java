@@ -239,7 +239,7 @@ class HoldersTest {
         } while (Stream.concat(early.stream(), swarm.log.rest().stream()).noneMatch(line -> line.startsWith(caught)));
         assertAnswers();
 
-        swarm.running("runner").store().limit(0);
+        swarm.running("runner").store().quota().limit(0);
         var whole = new CompletableFuture<TransferMessage.FileStored>();
         swarm.running("runner").bus().listen(BusAddresses.FILE_STORED, whole::complete);
         whole.get(60, TimeUnit.SECONDS);

@@ -40,7 +40,7 @@ record SampleStore(String name, int fill) {
         store.begin(metainfo());
         for (int piece : pieces) {
             int size = Math.min(PIECE, bytes.length - piece * PIECE);
-            store.write(metainfo().piecesRoot(), piece, ByteBuffer.wrap(bytes, piece * PIECE, size));
+            store.pieces().write(metainfo().piecesRoot(), piece, ByteBuffer.wrap(bytes, piece * PIECE, size));
         }
     }
 

@@ -206,7 +206,7 @@ public final class FileServerVerticle extends VerticleBase {
                     .toList();
         }
         for (StoredFile file : found) {
-            store.requireUnchanged(file.piecesRoot());
+            store.pieces().requireUnchanged(file.piecesRoot());
         }
         return found;
     }

@@ -735,7 +735,7 @@ final class FileDownload implements DownloadSourceList.Listener {
 
     private StoredFile begin(Metainfo known) throws IOException {
         if (wanted.folder() != null && !known.isProvisional()) {
-            store.adoptIfThere(wanted.folder().resolve(known.name()), known.piecesRoot());
+            store.adoption().adoptIfThere(wanted.folder().resolve(known.name()), known.piecesRoot());
         }
         return store.begin(known, 0); // Room is made later, once the needed pieces are known.
     }

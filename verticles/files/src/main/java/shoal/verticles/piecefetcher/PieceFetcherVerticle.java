@@ -303,7 +303,7 @@ public final class PieceFetcherVerticle extends VerticleBase {
         Path path = found.get().path();
         Hash256 root = found.get().piecesRoot();
         try {
-            if (store.adopt(path).piecesRoot().equals(root)) {
+            if (store.adoption().adopt(path).piecesRoot().equals(root)) {
                 return Optional.of(PartialFileVerifier.beforeUse(store, root, wanted.part())
                         .named(found.get().metainfo()));
             }

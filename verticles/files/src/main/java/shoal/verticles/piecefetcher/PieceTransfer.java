@@ -404,7 +404,7 @@ final class PieceTransfer {
             vertx.executeBlocking(
                             () -> {
                                 try {
-                                    return store.write(
+                                    return store.pieces().write(
                                             metainfo.piecesRoot(),
                                             batch.stream()
                                                     .mapToInt(Whole::piece)

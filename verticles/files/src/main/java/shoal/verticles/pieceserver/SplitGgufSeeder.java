@@ -77,7 +77,7 @@ final class SplitGgufSeeder {
                 return;
             }
         }
-        store.read(piecesRoot, firstBlock, blockCount, target);
+        store.pieces().read(piecesRoot, firstBlock, blockCount, target);
     }
 
     private Set<PartSet> completeSets() {

@@ -171,7 +171,7 @@ final class PushReceiver {
         if (unverifiedBytes > MAX_UNVERIFIED_BYTES) {
             throw new MalformedException("more than " + MAX_UNVERIFIED_BYTES + " bytes came before they were answered");
         }
-        vertx.executeBlocking(() -> store.write(known.piecesRoot(), piece, data.data()), false)
+        vertx.executeBlocking(() -> store.pieces().write(known.piecesRoot(), piece, data.data()), false)
                 .onFailure(this::refuse)
                 .onSuccess(right -> {
                     unverifiedBytes -= size;

@@ -44,8 +44,8 @@ public final class KvDiskQuota {
         long onDisk = store.root().toFile().getUsableSpace() + heldBytes() - StoreFileMover.reserveBytes(store.root());
         return Math.min(
                         onDisk - (sharesDiskWith(folder) ? modelBytes : 0),
-                        store.quotaLeft() - outsideBytes - modelBytes)
-                - store.comingBytes();
+                        store.quota().quotaLeft() - outsideBytes - modelBytes)
+                - store.quota().comingBytes();
     }
 
     /** It compares sizes, since {@code Files.getFileStore} fails in a chroot, and tells the volumes of one pool apart. */

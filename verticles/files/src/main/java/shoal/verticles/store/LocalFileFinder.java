@@ -138,7 +138,7 @@ public final class LocalFileFinder {
             }
             ByteBuffer bytes = ByteBuffer.allocate(pieces.sizeOf(piece));
             joined.read(pieces.offsetOf(piece), bytes.capacity(), bytes);
-            store.write(set.piecesRoot(), piece, bytes.flip());
+            store.pieces().write(set.piecesRoot(), piece, bytes.flip());
         }
         if (store.find(set.piecesRoot()).orElseThrow().isWhole()) {
             store.settle(set.piecesRoot());
@@ -154,7 +154,7 @@ public final class LocalFileFinder {
     }
 
     private Hash256 soundPart(Path file) throws IOException {
-        StoredFile part = store.adopt(file);
+        StoredFile part = store.adoption().adopt(file);
         if (!part.isWhole()) {
             throw new IOException(file + " is damaged");
         }
@@ -212,7 +212,7 @@ public final class LocalFileFinder {
         List<Match> found = find(wanted);
         if (!found.isEmpty() && found.getFirst().pieces().isFull()) {
             Match copy = found.getFirst();
-            StoredFile whole = store.adoptAs(wanted, copy.path(), copy.fingerprint(), copy.checked());
+            StoredFile whole = store.adoption().adoptAs(wanted, copy.path(), copy.fingerprint(), copy.checked());
             taken.accept(wanted.length() - here.heldBytes());
             return whole;
         }
@@ -259,7 +259,7 @@ public final class LocalFileFinder {
             for (int piece = useful.nextSet(0); piece >= 0; piece = useful.nextSet(piece + 1)) {
                 ByteBuffer data = ByteBuffer.allocate(shape.sizeOf(piece));
                 StoreFileMover.readFully(channel, data, shape.offsetOf(piece), match.path());
-                if (store.write(wanted.piecesRoot(), piece, data.flip())) {
+                if (store.pieces().write(wanted.piecesRoot(), piece, data.flip())) {
                     taken.accept(shape.sizeOf(piece));
                 }
             }

@@ -1,15 +1,11 @@
 package shoal.verticles.store;
 
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
-import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,7 +13,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +26,6 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.swarm.Bitfield;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.KvCacheFolder;
-import shoal.verticles.progress.Progress;
 
 /**
  * The store of one process's model files, whole and partial. Complete files lie under {@code shards} and partial ones under {@code partial}.
@@ -43,19 +37,13 @@ import shoal.verticles.progress.Progress;
 public final class ModelFileStore implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ModelFileStore.class);
 
-    /**
-     * The interval at which a growing file is forced to disk. Newer data is rehashed after a crash, which is much
-     * faster than downloading it.
-     */
-    private static final long SYNC_EVERY_NANOS = 10_000_000_000L;
 
-    /** Pages can leave the cache only once they are on disk, so pieces that nothing reads are forced there after so many bytes. */
-    private static final long MOST_CACHED_BYTES = 64L << 20;
 
-    /** A completed file is forced to disk after this delay, or when the store closes. */
-    private static final long SETTLE_MILLIS = 2_000;
 
-    private volatile long reservedBytes;
+
+
+
+
     private final Path root;
     private final Path shards;
     private final FileHashCache known;
@@ -68,9 +56,13 @@ public final class ModelFileStore implements AutoCloseable {
     private final StoreSidecarFiles notes;
     private final TorrentMetadataCache torrents;
     private final PieceVerifier integrity;
+private final StoredPieces pieces;
+private final FileAdoption adoption;
+private final StoreQuota quota;
+private final DelayedSync delayedSync;
     private final List<Consumer<StoredFile>> removalListeners = new CopyOnWriteArrayList<>();
-    private volatile long quotaBytes;
-    private volatile EvictionGuard guard = EvictionGuard.NONE;
+
+
     private final Map<Hash256, StoreEntry> entries = new HashMap<>();
     /**
      * The metadata of every info-hash under which a file was adopted or requested. One content may have several names.
@@ -90,6 +82,10 @@ public final class ModelFileStore implements AutoCloseable {
         notes = new StoreSidecarFiles(root);
         torrents = new TorrentMetadataCache(this, root.resolve("torrents"));
         integrity = new PieceVerifier(this, hasher, notes);
+pieces = new StoredPieces(this, hasher, notes);
+adoption = new FileAdoption(this, hasher);
+quota = new StoreQuota(this, notes, partials.directory());
+delayedSync = new DelayedSync(known);
     }
 
     /**
@@ -122,30 +118,26 @@ public final class ModelFileStore implements AutoCloseable {
         }
     }
 
-    // ------------------------------------------------------------------------------------------------- quota
 
-    /** Sets the quota for complete and partial files in bytes, or 0 for none. Files outside the store do not count. */
-    public void limit(long bytes) throws IOException {
-        quotaBytes = bytes;
-        caches.giveWay(0);
-    }
 
-    /** From now on the store asks it before it evicts a file, or gives its name to another. */
-    public synchronized void guardWith(EvictionGuard next) {
-        if (guard instanceof PendingEvictionGuard pending) {
-            pending.become(next);
-        }
-        guard = next;
-    }
 
-    /** Unless the store has a guard, evictions wait from now on until it {@link #guardWith gets one}. */
-    public synchronized void expectGuard() {
-        if (guard == EvictionGuard.NONE) {
-            guard = new PendingEvictionGuard();
-        }
-    }
 
-    public KvDiskQuota caches() {
+
+
+
+    public StoredPieces pieces() {
+return pieces;
+}
+
+public FileAdoption adoption() {
+return adoption;
+}
+
+public StoreQuota quota() {
+return quota;
+}
+
+public KvDiskQuota caches() {
         return caches;
     }
 
@@ -193,30 +185,11 @@ public final class ModelFileStore implements AutoCloseable {
         return entries.get(piecesRoot) instanceof StoreEntry entry && isOurs(entry) ? entry.heldBytes() : 0;
     }
 
-    /**
-     * How much may be written to a folder, by its disk and by the quota, without evicting more than KV caches. It may be negative.
-     *
-     * @param outsideBytes what counts against the quota beside the store's own files
-     */
-    public synchronized long roomIn(Path folder, long outsideBytes) {
-        long free = folder.toFile().getUsableSpace() - reservedBytes;
-        return Math.min(free + (caches.sharesDiskWith(folder) ? caches.heldBytes() : 0), quotaLeft() - outsideBytes);
-    }
 
-    synchronized long quotaLeft() {
-        return quotaBytes == 0
-                ? Long.MAX_VALUE
-                : quotaBytes
-                        - entries.keySet().stream().mapToLong(this::ownBytes).sum();
-    }
 
-    /** What running downloads will still write. */
-    synchronized long comingBytes() {
-        return entries.values().stream()
-                .filter(this::isOurs)
-                .mapToLong(entry -> entry.comingBytes(notes))
-                .sum();
-    }
+
+
+
 
     /** A loan is not: it counts among the KV caches. */
     boolean isOurs(StoreEntry entry) {
@@ -231,55 +204,13 @@ public final class ModelFileStore implements AutoCloseable {
         return isLoan(entry) ? partialLoans : partials;
     }
 
-    /**
-     * Names the least recently used files that must go for the wanted bytes to fit the quota.
-     *
-     * @throws IOException if the quota or the disk would lack room even then, counting what other downloads have reserved
-     */
-    private List<Hash256> inTheWay(Hash256 piecesRoot, long wantedBytes, String name, Map<Hash256, String> spared)
-            throws IOException {
-        BusyFiles.reclaim();
-        List<StoreEntry> own = entries.values().stream().filter(this::isOurs).toList();
-        List<StoreEntry> going = StoreEviction.choose(own, notes, quotaBytes, piecesRoot, wantedBytes, name, spared);
-        long freed = caches.heldBytes()
-                + going.stream().mapToLong(StoreEntry::heldBytes).sum();
-        long promised = own.stream()
-                .filter(entry -> !entry.root().equals(piecesRoot))
-                .mapToLong(entry -> entry.comingBytes(notes))
-                .sum();
-        if (freed < wantedBytes) {
-            StoreFileMover.requireSpace(partials.directory(), wantedBytes - freed, promised, reservedBytes, name);
-        }
-        return going.stream().map(StoreEntry::root).toList();
-    }
 
-    /** Deletes a file that Shoal wrote here, unless it is pinned or in use, or the guard refuses. Returns whether no such file is left. */
-    public boolean evict(Hash256 piecesRoot) throws IOException {
-        if (!isEvictable(piecesRoot)) {
-            return ownBytes(piecesRoot) == 0 || isUsersOwn(piecesRoot) || isPinned(piecesRoot);
-        }
-        return evict(List.of(piecesRoot)).isEmpty() && find(piecesRoot).isEmpty();
-    }
 
-    /** The store must not be locked. Returns what the guard has refused, and then deletes nothing. */
-    private Map<Hash256, String> evict(List<Hash256> going) throws IOException {
-        return guard.clear(going, () -> {
-            synchronized (this) {
-                requireOpen();
-                for (Hash256 root : going) {
-                    if (isEvictable(root)) { // It may have come into use meanwhile.
-                        remove(root);
-                    }
-                }
-            }
-        });
-    }
 
-    private synchronized boolean isEvictable(Hash256 piecesRoot) {
-        return entries.get(piecesRoot) instanceof StoreEntry entry
-                && isOurs(entry)
-                && StoreEviction.mayGo(entry, notes);
-    }
+
+
+
+
 
     /** What computes its hashes. */
     public BlockHasher hasher() {
@@ -335,51 +266,8 @@ public final class ModelFileStore implements AutoCloseable {
                         .findFirst());
     }
 
-    // ------------------------------------------------------------------------------------- files already there
-
-    /**
-     * Adopts all {@code .gguf} files directly in a directory. A missing directory has none.
-     *
-     * @param onProblem receives each file that cannot be adopted; the scan continues
-     */
-    public List<StoredFile> scan(Path directory, BiConsumer<Path, IOException> onProblem) throws IOException {
-        List<StoredFile> found = new ArrayList<>();
-        for (Path path : GgufListing.flat(directory).files().keySet()) {
-            try {
-                found.add(adopt(path));
-            } catch (IOException problem) {
-                onProblem.accept(path, problem);
-            }
-        }
-        return found;
-    }
-
-    /**
-     * Adopts a file in place. It is hashed in one pass, unless its size, time and inode are already known. A symbolic
-     * link keeps its own path and name.
-     *
-     * @throws IOException if the file is unreadable, empty, a truncated model, or changes meanwhile
-     */
-    public StoredFile adopt(Path file) throws IOException {
-        return adopt(file, _ -> {});
-    }
-
-    public StoredFile adopt(Path file, Consumer<Progress> progress) throws IOException {
-        return adopt(StoreFileMover.directoryOf(file), file.toAbsolutePath(), progress);
-    }
-
-    /**
-     * Adopts a file anywhere below a directory. Links to folders stay in its path, so the store forgets the file when
-     * one of them is deleted.
-     */
-    public StoredFile adopt(Path directory, Path file) throws IOException {
-        return adopt(directory, file, _ -> {});
-    }
-
-    private StoredFile adopt(Path directory, Path file, Consumer<Progress> progress) throws IOException {
-        Path path = directory.toRealPath().resolve(directory.relativize(file));
-        FileFingerprint before = FileFingerprint.of(path);
-        synchronized (this) {
+    /** Returns the file that has been hashed at this path, under either spelling, if it has not changed since. */
+    synchronized @Nullable StoredFile recognise(Path path, Path file, FileFingerprint before) throws IOException {
             for (StoreEntry entry : List.copyOf(entries.values())) {
                 if (entry.map == null && (entry.path.equals(path) || entry.path.equals(file))) {
                     if (before.equals(entry.fingerprint)) {
@@ -392,58 +280,22 @@ public final class ModelFileStore implements AutoCloseable {
             if (copy != null && before.equals(copy.fingerprint())) {
                 return registerWhole(copy.metainfo(), path, before, false);
             }
-        }
-        if (integrity.isDamaged(before)) { // Hashed anew, it would pass for another model of the same name.
-            throw new IOException(path + " is damaged. Replace it with a sound copy.");
-        }
-        GgufTruncationCheck.requireAll(path, before.size());
-        for (StoreEntry entry : entries()) {
-            // A second link to one file, as when up names a pulled model, would be hashed at every start.
-            if (before.equals(entry.fingerprint)
-                    && Files.isSymbolicLink(path)
-                    && Metainfo.isName(String.valueOf(path.getFileName()))
-                    && Files.exists(entry.path)
-                    && Files.isSameFile(path, entry.path)
-                    && entry.metainfo.pieces().equals(Pieces.of(before.size()))) {
-                return registerWhole(
-                        entry.metainfo.plain().named(String.valueOf(path.getFileName())), path, before, false);
-            }
-        }
-        return registerWhole(hasher.hash(path, before, progress), path, before, true);
-    }
+        return null;
+}
 
-    /**
-     * Adopts the file that already lies at a download's destination, if any.
-     *
-     * @param hash the pieces root or info-hash of the download
-     * @throws IOException if a different file lies there
-     */
-    public void adoptIfThere(Path place, Hash256 hash) throws IOException {
-        if (!Files.exists(place)) {
-            return;
-        }
-        Metainfo there = adopt(place).metainfo();
-        if (!there.piecesRoot().equals(hash) && !there.infoHash().hash().equals(hash)) {
-            throw new IOException(
-                    place + " exists with other content. Move it aside, or choose another directory with --out.");
-        }
-    }
 
-    /** Adopts a file only if it has this info-hash. Any other file there stays unknown, and so is not served. */
-    public void adoptIfSame(Path file, InfoHash infoHash) throws IOException {
-        if (find(infoHash).filter(StoredFile::isWhole).isPresent()
-                || !Files.isRegularFile(file)
-                || !Files.isReadable(file)
-                || Files.size(file) == 0) {
-            return;
-        }
-        Path path = StoreFileMover.directoryOf(file).toRealPath().resolve(String.valueOf(file.getFileName()));
-        FileFingerprint before = FileFingerprint.of(path);
-        Metainfo found = hasher.hash(path, before);
-        if (found.infoHash().equals(infoHash)) {
-            registerWhole(found, path, before, true);
-        }
-    }
+
+
+
+
+
+
+
+
+
+
+
+
 
     /**
      * Hashes a file in one pass, and names it after its path.
@@ -458,16 +310,7 @@ public final class ModelFileStore implements AutoCloseable {
         return hasher;
     }
 
-    /**
-     * Adopts a file in place whose pieces were all verified at this fingerprint.
-     *
-     * @param checked whether this process has done that
-     * @throws IOException if it has changed since
-     */
-    StoredFile adoptAs(Metainfo metainfo, Path path, FileFingerprint verified, boolean checked) throws IOException {
-        verified.requireStill(path);
-        return registerWhole(metainfo, path, verified, checked);
-    }
+
 
     /** Whether a file has the right bytes of this piece. */
     boolean hasPiece(Path file, Metainfo metainfo, int piece) throws IOException {
@@ -498,12 +341,12 @@ public final class ModelFileStore implements AutoCloseable {
                 StoreEntry entry = writable(metainfo);
                 going = StoredFile.isLoan(metainfo.name()) || entry != null && entry.map == null
                         ? List.of()
-                        : inTheWay(metainfo.piecesRoot(), wantedBytes, metainfo.name(), spared);
+                        : quota.inTheWay(metainfo.piecesRoot(), wantedBytes, metainfo.name(), spared);
                 if (going.isEmpty()) {
                     return beginInRoom(entry, metainfo, wantedBytes);
                 }
             }
-            spared.putAll(evict(going));
+            spared.putAll(quota.evict(going));
         }
     }
 
@@ -571,89 +414,13 @@ public final class ModelFileStore implements AutoCloseable {
         return new DownloadingFile(entry(piecesRoot), wish);
     }
 
-    /**
-     * Hashes a piece and writes it if it is right.
-     *
-     * @param data what remains is the whole piece; its position may move
-     * @return whether it was right; if not, nothing is written
-     * @throws IOException if the disk is full or broken, or the file is not {@link #begin begun}
-     */
-    public boolean write(Hash256 piecesRoot, int piece, ByteBuffer data) throws IOException {
-        return write(piecesRoot, new int[] {piece}, List.of(data)).get(0);
-    }
 
-    /**
-     * Verifies and writes several pieces, hashing their blocks together.
-     *
-     * @param pieces distinct piece numbers
-     * @return the indexes into {@code pieces} of those that were correct
-     */
-    public BitSet write(Hash256 piecesRoot, int[] pieces, List<ByteBuffer> data) throws IOException {
-        return write(piecesRoot, pieces, data, false);
-    }
 
-    /** @param forDiskAlone whether nothing is about to read them, so that they are to take no memory from layers that compute */
-    public BitSet write(Hash256 piecesRoot, int[] pieces, List<ByteBuffer> data, boolean forDiskAlone)
-            throws IOException {
-        StoreEntry entry = entry(piecesRoot);
-        Metainfo metainfo = entry.metainfo;
-        BitSet right = hasher.right(metainfo, pieces, data);
-        BitSet missing = (BitSet) right.clone();
-        synchronized (entry) {
-            right.stream().filter(i -> entry.verified.get(pieces[i])).forEach(missing::clear);
-        }
-        try {
-            for (int i = missing.nextSetBit(0); i >= 0; ) {
-                MemorySegment run = MemorySegment.ofBuffer(data.get(i));
-                int end = i + 1;
-                while (missing.get(end) && pieces[end] == pieces[end - 1] + 1 && isBehind(run, data.get(end))) {
-                    run = run.reinterpret(run.byteSize() + data.get(end).remaining());
-                    end++;
-                }
-                StoreFileMover.writeFully(
-                        entry.channel, run.asByteBuffer(), metainfo.pieces().offsetOf(pieces[i]), entry.path);
-                i = missing.nextSetBit(end);
-            }
-        } catch (IOException failure) {
-            throw new IOException(failure.getMessage() + ": what is here is kept", failure);
-        }
-        synchronized (entry) {
-            missing.stream().filter(i -> entry.verified.get(pieces[i])).forEach(missing::clear);
-            if (entry.map == null || missing.isEmpty()) {
-                return right;
-            }
-            entry.map.note(missing.stream().map(i -> pieces[i]).toArray());
-            missing.stream().forEach(i -> {
-                entry.verified.set(pieces[i]);
-                entry.checked.set(pieces[i]);
-                entry.forDiskAlone.set(pieces[i], forDiskAlone);
-                entry.unsyncedBytes += metainfo.pieces().sizeOf(pieces[i]);
-            });
-            entry.notifyAll();
-            if (entry.syncFailure != null) {
-                throw entry.syncFailure;
-            }
-            boolean isDue = System.nanoTime() - entry.syncedNanos >= SYNC_EVERY_NANOS
-                    || forDiskAlone && entry.unsyncedBytes >= MOST_CACHED_BYTES;
-            if (entry.syncing || !isDue) {
-                return right;
-            }
-            entry.syncing = true;
-            entry.unsyncedBytes = 0;
-        }
-        Thread.ofPlatform().daemon().name("store-sync").start(entry::syncWhileOthersWrite);
-        return right;
-    }
 
-    /**
-     * Returns whether the buffer follows the run in memory, as the pieces of one frame do. One system call can then
-     * write both.
-     */
-    private static boolean isBehind(MemorySegment run, ByteBuffer next) {
-        return run.isNative()
-                && next.isDirect()
-                && MemorySegment.ofBuffer(next).address() == run.address() + run.byteSize();
-    }
+
+
+
+
 
     /**
      * Moves a fully written file durably to its final place, replacing a file of that name that Shoal wrote. A file that was already
@@ -700,7 +467,7 @@ public final class ModelFileStore implements AutoCloseable {
                 named, place, FileChannel.open(place, StandardOpenOption.READ), FileFingerprint.of(place));
         whole.checked.or(whole.verified);
         put(whole);
-        beginSettling(whole);
+        delayedSync.begin(whole);
         return whole.view();
     }
 
@@ -713,11 +480,11 @@ public final class ModelFileStore implements AutoCloseable {
         Path place = shards.resolve(entry.metainfo.name());
         // Nodes find such a file by its name, so a stale one must not keep that.
         boolean needsName = entry.metainfo.name().matches("shard-\\d+\\.gguf")
-                && at(place).noneMatch(other -> notes.isNeeded(other.root()) || guard.watches(other.root()));
+                && at(place).noneMatch(other -> notes.isNeeded(other.root()) || quota.isWatched(other.root()));
         boolean isFree = !Files.exists(place, LinkOption.NOFOLLOW_LINKS)
                 || at(place)
                         .anyMatch(other ->
-                                other == entry || notes.mayEvict(place, other.root()) && !guard.watches(other.root()));
+                                other == entry || notes.mayEvict(place, other.root()) && !quota.isWatched(other.root()));
         return isFree || needsName ? place : shards.resolve(entry.root().toShortHex() + "-" + place.getFileName());
     }
 
@@ -779,110 +546,28 @@ public final class ModelFileStore implements AutoCloseable {
             }
             begun.delete(piecesRoot);
             if (!durably) {
-                beginSettling(entry);
+                delayedSync.begin(entry);
             }
             return entry.view();
         }
     }
 
-    private void beginSettling(StoreEntry entry) {
-        entry.settling = true;
-        Thread.ofPlatform().daemon().name("store-settle").start(() -> settleLater(entry));
-    }
 
-    private void settleLater(StoreEntry entry) {
-        try {
-            Thread.sleep(SETTLE_MILLIS);
-            forceToDisk(entry);
-        } catch (IOException unproven) {
-            // The file is not recorded, so the next start hashes it.
-        } catch (InterruptedException ended) {
-            Thread.currentThread().interrupt();
-        }
-    }
 
-    /** Forces a file to disk, unless it was moved or changed since. A concurrent caller waits until that is done. */
-    private void forceToDisk(StoreEntry entry) throws IOException {
-        synchronized (entry.settlement) {
-            FileFingerprint whole;
-            Path path;
-            synchronized (entry) {
-                whole = entry.fingerprint;
-                path = entry.path;
-                if (!entry.settling || entry.closed || whole == null) {
-                    return;
-                }
-                entry.settling = false;
-            }
-            if (Files.exists(path) && FileFingerprint.of(path).equals(whole)) {
-                StoreFileMover.force(path, true);
-                entry.uncache(entry.view().verified());
-                StoreFileMover.syncDirectory(StoreFileMover.directoryOf(path));
-                known.remember(entry.metainfo, path, whole);
-            }
-        }
-    }
 
-    // ------------------------------------------------------------------------------------------------ reading
 
-    /**
-     * Maps verified blocks without copying. The mapping lives as long as the segment is reachable. If another program
-     * truncates the file meanwhile, the process can crash; for such files use {@link #read(Hash256, long, int,
-     * ByteBuffer)}.
-     *
-     * @throws IOException if the file or a piece is missing, or the file has changed
-     */
-    public MemorySegment read(Hash256 piecesRoot, long firstBlock, int blockCount) throws IOException {
-        StoreEntry entry = unchanged(piecesRoot);
-        check(entry, firstBlock, blockCount);
-        synchronized (entry) {
-            long size = entry.requireReadable(firstBlock, blockCount);
-            return entry.mapped().asSlice(firstBlock * Pieces.BLOCK_SIZE, size);
-        }
-    }
 
-    /** @throws IOException if the file is not here, or has changed since it was verified: then it is forgotten */
-    public void requireUnchanged(Hash256 piecesRoot) throws IOException {
-        notes.touch(unchanged(piecesRoot).metainfo.piecesRoot());
-    }
 
-    /** Copies verified blocks into the caller's buffer, which must have room. @throws IOException as above */
-    public void read(Hash256 piecesRoot, long firstBlock, int blockCount, ByteBuffer target) throws IOException {
-        StoreEntry entry = unchanged(piecesRoot);
-        notes.touch(piecesRoot);
-        check(entry, firstBlock, blockCount);
-        ByteBuffer part;
-        FileChannel channel;
-        synchronized (entry) {
-            int size = (int) entry.requireReadable(firstBlock, blockCount);
-            part = target.slice(target.position(), size);
-            target.position(target.position() + size);
-            channel = entry.channel;
-        }
-        StoreFileMover.readFully(channel, part, firstBlock * Pieces.BLOCK_SIZE, entry.path);
-    }
 
-    /** @throws IOException if one of these bytes is in a missing or damaged piece */
-    void requireIntact(Hash256 piecesRoot, long offset, int size) throws IOException {
-        StoreEntry entry = entry(piecesRoot);
-        long firstBlock = offset / Pieces.BLOCK_SIZE;
-        int blockCount = (int) (Math.ceilDiv(offset + size, Pieces.BLOCK_SIZE) - firstBlock);
-        check(entry, firstBlock, blockCount);
-        synchronized (entry) {
-            entry.requireReadable(firstBlock, blockCount);
-        }
-    }
 
-    /** A peer would take a rotten piece for an attack, and refuse the sound ones too. */
-    private void check(StoreEntry entry, long firstBlock, int blockCount) throws IOException {
-        Pieces shape = entry.metainfo.pieces();
-        synchronized (entry) {
-            entry.requireReadable(firstBlock, blockCount);
-        }
-        var pieces = new BitSet();
-        pieces.set(shape.pieceOfBlock(firstBlock), shape.pieceOfBlock(firstBlock + blockCount - 1) + 1);
-        integrity.check(entry, pieces);
-    }
+
+
+
+
+
+
+
+
 
     // --------------------------------------------------------------------------------------------- removal
 
@@ -962,7 +647,7 @@ public final class ModelFileStore implements AutoCloseable {
         try (lock) {
             try {
                 for (StoreEntry entry : entries.values()) {
-                    forceToDisk(entry);
+                    delayedSync.forceToDisk(entry);
                     synchronized (entry) {
                         if (entry.map != null) {
                             entry.sync();
@@ -985,7 +670,7 @@ public final class ModelFileStore implements AutoCloseable {
 
     // ----------------------------------------------------------------------------------------------- inside
 
-    private void requireOpen() throws IOException {
+    void requireOpen() throws IOException {
         if (closed) {
             throw new IOException(root + " is closed");
         }
@@ -995,7 +680,11 @@ public final class ModelFileStore implements AutoCloseable {
         return List.copyOf(entries.values());
     }
 
-    synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
+    synchronized @Nullable StoreEntry entryOrNull(Hash256 piecesRoot) {
+return entries.get(piecesRoot);
+}
+
+synchronized StoreEntry entry(Hash256 piecesRoot) throws IOException {
         StoreEntry entry = entries.get(piecesRoot);
         if (entry == null) {
             throw new IOException("no file with pieces root " + piecesRoot.toShortHex() + " is in " + root);
@@ -1003,25 +692,7 @@ public final class ModelFileStore implements AutoCloseable {
         return entry;
     }
 
-    /** Returns the entry. If its file has changed, it forgets the file and throws. */
-    private StoreEntry unchanged(Hash256 piecesRoot) throws IOException {
-        StoreEntry entry = entry(piecesRoot);
-        Path path;
-        FileFingerprint fingerprint;
-        synchronized (entry) {
-            path = entry.path;
-            fingerprint = entry.fingerprint;
-        }
-        if (fingerprint != null) {
-            try {
-                fingerprint.requireStill(path);
-            } catch (IOException changed) {
-                forget(entry);
-                throw changed;
-            }
-        }
-        return entry;
-    }
+
 
     /** Forgets the files at a path that is about to be replaced. */
     private synchronized void forgetAllAt(Path target) throws IOException {
@@ -1033,7 +704,7 @@ public final class ModelFileStore implements AutoCloseable {
     }
 
     /** Forgets this entry. A newer entry with the same content stays. */
-    private synchronized void forget(StoreEntry entry) throws IOException {
+    synchronized void forget(StoreEntry entry) throws IOException {
         if (entries.remove(entry.root(), entry)) {
             names.values().removeIf(name -> name.piecesRoot().equals(entry.root()));
             known.forget(entry.root());
@@ -1058,7 +729,7 @@ public final class ModelFileStore implements AutoCloseable {
     }
 
     /** @param checked whether it was this process that hashed the file */
-    private synchronized StoredFile registerWhole(Metainfo metainfo, Path path, FileFingerprint hashed, boolean checked)
+    synchronized StoredFile registerWhole(Metainfo metainfo, Path path, FileFingerprint hashed, boolean checked)
             throws IOException {
         requireOpen();
         StoreEntry there = entries.get(metainfo.piecesRoot());
@@ -1109,8 +780,5 @@ public final class ModelFileStore implements AutoCloseable {
         KvCacheFolder.deleteTemporary(partialLoans.directory());
     }
 
-    /** From now on no download takes the last of the disk. */
-    public void keepReserve() {
-        reservedBytes = StoreFileMover.reserveBytes(partials.directory());
-    }
+
 }

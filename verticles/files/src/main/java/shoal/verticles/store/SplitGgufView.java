@@ -84,7 +84,7 @@ public final class SplitGgufView {
         MerkleTree.Result tree = store.fileHasher()
                 .hash(subject, layout.size(), (offset, target) -> read(offset, target.remaining(), target), progress);
         for (Hash256 part : parts) {
-            store.requireUnchanged(part);
+            store.pieces().requireUnchanged(part);
         }
         return tree;
     }
@@ -116,7 +116,7 @@ public final class SplitGgufView {
     private void copy(int part, long offset, int size, ByteBuffer target) throws IOException {
         Path path = path(part);
         if (size > 0) {
-            store.requireIntact(parts.get(part), offset, size);
+            store.pieces().requireIntact(parts.get(part), offset, size);
         }
         ByteBuffer slice = target.slice(target.position(), size);
         try (FileChannel channel = FileChannel.open(path)) {
@@ -131,7 +131,7 @@ public final class SplitGgufView {
 
     /** @throws IOException if the part is gone, or has changed since it was hashed */
     private Path path(int part) throws IOException {
-        store.requireUnchanged(parts.get(part));
+        store.pieces().requireUnchanged(parts.get(part));
         return store.find(parts.get(part))
                 .orElseThrow(() -> new IOException("part " + (part + 1) + " is gone"))
                 .path();

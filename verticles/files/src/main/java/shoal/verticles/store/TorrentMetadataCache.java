@@ -54,7 +54,7 @@ public final class TorrentMetadataCache {
         byte[] sha1s = read(note);
         if (sha1s.length != Hash160.SIZE_BYTES * file.pieces().count()) {
             sha1s = FileHasher.sha1s(whole.path(), file.pieces());
-            store.requireUnchanged(file.piecesRoot());
+            store.pieces().requireUnchanged(file.piecesRoot());
             write(note, sha1s);
         }
         Variants variants = Variants.of(file, sha1s);

@@ -49,7 +49,7 @@ class FileServerTest {
         new Random(5).nextBytes(bytes);
         store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain());
         path = Files.write(directory.resolve("a b+c.gguf"), bytes);
-        file = store.adopt(path).metainfo();
+        file = store.adoption().adopt(path).metainfo();
         server = new FileServerVerticle(
                 store,
                 CommandBus.install(vertx),
@@ -225,7 +225,7 @@ class FileServerTest {
     @Test
     void choosesNoneOfTwoFilesWithOneName() throws Exception {
         Path folder = Files.createDirectory(directory.resolve("other"));
-        Metainfo other = store.adopt(Files.write(folder.resolve(file.name()), new byte[] {7}))
+        Metainfo other = store.adoption().adopt(Files.write(folder.resolve(file.name()), new byte[] {7}))
                 .metainfo();
         HttpResponse<byte[]> answer = ask("GET", "/files/a%20b%2Bc.gguf");
         assertEquals(409, answer.statusCode());

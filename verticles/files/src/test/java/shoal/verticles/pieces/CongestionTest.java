@@ -1,5 +1,7 @@
 package shoal.verticles.pieces;
 
+import shoal.verticles.quic.QuicSockets;
+
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
 import java.nio.ByteBuffer;
@@ -22,7 +24,6 @@ import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
 import shoal.verticles.lab.Conditions;
 import shoal.verticles.lab.UdpPath;
-import shoal.verticles.quic.QuicEndpoint;
 
 /** Compares BBR with CUBIC. The path is slow, so that it decides and not the processor. */
 @Tag("deep")
@@ -36,7 +37,7 @@ class CongestionTest {
 
     @AfterEach
     void restoreTheDefault() {
-        System.clearProperty(QuicEndpoint.CUBIC_PROPERTY);
+        System.clearProperty(QuicSockets.CUBIC_PROPERTY);
     }
 
     @ParameterizedTest
@@ -50,7 +51,7 @@ class CongestionTest {
         Peer.write(directory.resolve("seeder/shards/shard-0.gguf"), bytes);
         var conditions = new Conditions(loss, roundTripMillis * 500_000L, 0, BYTES_PER_SECOND, queueBytes);
         for (String control : List.of("BBR", "CUBIC")) {
-            System.setProperty(QuicEndpoint.CUBIC_PROPERTY, String.valueOf(control.equals("CUBIC")));
+            System.setProperty(QuicSockets.CUBIC_PROPERTY, String.valueOf(control.equals("CUBIC")));
             try (Peer seeder = new Peer(directory.resolve("seeder"), "0.0.0.0", Role.NODE, List.of());
                     UdpPath path = new UdpPath(
                             new Endpoint("127.0.0.1", seeder.endpoint.bound().port()), conditions, 1);

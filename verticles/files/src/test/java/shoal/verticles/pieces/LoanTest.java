@@ -53,7 +53,7 @@ class LoanTest {
         var bytes = new byte[200_000];
         new Random(1).nextBytes(bytes);
         Peer.write(directory.resolve(NAME), bytes);
-        return store.adopt(directory.resolve(NAME)).piecesRoot();
+        return store.adoption().adopt(directory.resolve(NAME)).piecesRoot();
     }
 
     @Test

@@ -186,7 +186,7 @@ class PartFetchTest {
         Path newer = directory.resolve("newer/stories.gguf");
         Peer.write(newer, bytes);
         Peer publisher = peer("publisher", Role.NODE, "store.seedDirectory=" + newer.getParent());
-        model = publisher.store.adopt(newer).metainfo();
+        model = publisher.store.adoption().adopt(newer).metainfo();
         long second = network(fetch(node, part, publisher));
 
         // The header takes four pieces, the tensor three at most, and the edges of a cut two.

@@ -78,7 +78,7 @@ final class Peer implements AutoCloseable {
         profile = reader.read();
         try {
             store = ModelFileStore.open(root, BlockHasher.plain());
-            store.limit(profile.store().quotaBytes());
+            store.quota().limit(profile.store().quotaBytes());
         } catch (IOException failure) {
             throw new UncheckedIOException(failure);
         }

@@ -262,10 +262,10 @@ class RottenFileTest {
 
         assertThrows(
                 IOException.class,
-                () -> seeder.store.read(model.piecesRoot(), lastBlock, 1, ByteBuffer.allocate(Pieces.BLOCK_SIZE)));
+                () -> seeder.store.pieces().read(model.piecesRoot(), lastBlock, 1, ByteBuffer.allocate(Pieces.BLOCK_SIZE)));
 
         awaitDamage(bytes.length - 1);
-        assertEquals(model.piecesRoot(), seeder.store.adopt(seeded).piecesRoot(), "it is not taken for a new model");
+        assertEquals(model.piecesRoot(), seeder.store.adoption().adopt(seeded).piecesRoot(), "it is not taken for a new model");
         Peer node = peer("node");
         fetch(node, FIRST_LAYERS);
         assertSound(node);
@@ -276,7 +276,7 @@ class RottenFileTest {
         try (ModelFileStore store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain())) {
             PieceVerifier integrity = store.integrity();
             integrity.onDamage(found::add);
-            StoredFile file = store.adopt(usersCopy);
+            StoredFile file = store.adoption().adopt(usersCopy);
             store.hold(file.piecesRoot(), "a stage");
             integrity.use(file.piecesRoot(), file.verified());
 
@@ -296,7 +296,7 @@ class RottenFileTest {
     @Tag("transfers")
     void anOverwrittenFileIsFoundAlsoIfTheBackgroundCheckCameFirst() throws IOException {
         try (ModelFileStore store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain())) {
-            StoredFile file = store.adopt(usersCopy);
+            StoredFile file = store.adoption().adopt(usersCopy);
             store.hold(file.piecesRoot(), "a stage");
             store.integrity().use(file.piecesRoot(), file.verified());
             Files.write(usersCopy, Arrays.copyOf(bytes, IN_FIRST_LAYERS));
@@ -313,7 +313,7 @@ class RottenFileTest {
     void anOverwrittenFileIsFoundAlsoIfItsLinkWasDeletedMeanwhile() throws IOException {
         try (ModelFileStore store = ModelFileStore.open(directory.resolve("store"), BlockHasher.plain())) {
             Path link = Files.createSymbolicLink(directory.resolve("link.gguf"), usersCopy);
-            StoredFile file = store.adopt(link);
+            StoredFile file = store.adoption().adopt(link);
             store.hold(file.piecesRoot(), "a stage");
             store.integrity().use(file.piecesRoot(), file.verified());
             Files.write(usersCopy, Arrays.copyOf(bytes, IN_FIRST_LAYERS));

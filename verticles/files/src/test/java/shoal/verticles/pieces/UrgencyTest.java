@@ -54,7 +54,7 @@ class UrgencyTest {
             Peer.write(file, in.readAllBytes());
         }
         whole = peer("whole", "store.seedDirectory=" + file.getParent());
-        model = whole.store.adopt(file).metainfo();
+        model = whole.store.adoption().adopt(file).metainfo();
         half = peer("half");
         await(fetch(half, layers(0, 3), Urgency.NOW, whole));
         node = peer("node");
@@ -189,7 +189,7 @@ class UrgencyTest {
         node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
         var waiting = fetch(node, layers(5, 6), Urgency.NOW, half);
         node.awaitNews(TransferMessage.FetchBegun.class, _ -> true);
-        node.store.adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
+        node.store.adoption().adopt(Files.copy(directory.resolve("seeds/stories.gguf"), directory.resolve("own.gguf")));
         node.bus.tell(
                 BusAddresses.FILE_STORED,
                 new TransferMessage.FileStored(

@@ -55,7 +55,7 @@ class DownloadingFileTest {
 
     private void write(int piece) throws IOException {
         int from = piece * PIECE;
-        assertTrue(store.write(
+        assertTrue(store.pieces().write(
                 file.piecesRoot(), piece, ByteBuffer.wrap(bytes, from, Math.min(PIECE, bytes.length - from))));
     }
 
@@ -110,7 +110,7 @@ class DownloadingFileTest {
     void afterTheEndNobodyWaits() throws Exception {
         CompletableFuture<Void> waiting = waiting(0, bytes.length);
         Path elsewhere = Files.write(directory.resolve("shard-0.gguf"), bytes);
-        store.adopt(elsewhere);
+        store.adoption().adopt(elsewhere);
         assertEquals("shard-0.gguf is not fetched here any more", reason(waiting));
         assertTrue(arrival.isOver());
     }

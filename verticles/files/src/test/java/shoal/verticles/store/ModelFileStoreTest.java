@@ -110,7 +110,7 @@ class ModelFileStoreTest {
         ModelFileStore store = open();
         store.begin(metainfo);
         for (int p : pieces) {
-            store.write(metainfo.piecesRoot(), p, piece(bytes, p));
+            store.pieces().write(metainfo.piecesRoot(), p, piece(bytes, p));
         }
         return store;
     }
@@ -138,7 +138,7 @@ class ModelFileStoreTest {
         assertEquals(0, store.begin(metainfo).verified().count());
         for (int p = metainfo.pieces().count() - 1; p >= 0; p--) {
             assertFalse(Files.exists(store.shardsDirectory().resolve("shard-1.gguf")));
-            assertTrue(store.write(metainfo.piecesRoot(), p, piece(bytes, p)));
+            assertTrue(store.pieces().write(metainfo.piecesRoot(), p, piece(bytes, p)));
         }
         StoredFile file = store.finish(metainfo.piecesRoot());
         assertTrue(file.isWhole());
@@ -182,9 +182,9 @@ class ModelFileStoreTest {
             frame.put(one);
         }
         data.get(2).put(7, (byte) ~data.get(2).get(7));
-        BitSet right = store.write(metainfo.piecesRoot(), pieces, data);
+        BitSet right = store.pieces().write(metainfo.piecesRoot(), pieces, data);
         assertEquals("{0, 1, 3, 4, 5, 6}", right.toString());
-        assertTrue(store.write(metainfo.piecesRoot(), pieces[2], piece(bytes, pieces[2])));
+        assertTrue(store.pieces().write(metainfo.piecesRoot(), pieces[2], piece(bytes, pieces[2])));
         assertArrayEquals(
                 bytes, Files.readAllBytes(store.finish(metainfo.piecesRoot()).path()));
     }
@@ -197,8 +197,8 @@ class ModelFileStoreTest {
         store.begin(metainfo);
         ByteBuffer wrong = ByteBuffer.allocate(PIECE).put(piece(bytes, 1)).flip();
         wrong.put(100, (byte) (wrong.get(100) + 1));
-        assertFalse(store.write(metainfo.piecesRoot(), 1, wrong));
-        assertFalse(store.write(metainfo.piecesRoot(), 3, piece(bytes, 1)));
+        assertFalse(store.pieces().write(metainfo.piecesRoot(), 1, wrong));
+        assertFalse(store.pieces().write(metainfo.piecesRoot(), 3, piece(bytes, 1)));
         assertEquals(
                 "....",
                 store.find(metainfo.piecesRoot()).orElseThrow().verified().picture());
@@ -290,7 +290,7 @@ class ModelFileStoreTest {
         Metainfo metainfo = metainfo("a.gguf", bytes);
         ModelFileStore store = begun(metainfo, bytes, 2);
         Thread.currentThread().interrupt();
-        assertThrows(IOException.class, () -> store.write(metainfo.piecesRoot(), 3, piece(bytes, 3)));
+        assertThrows(IOException.class, () -> store.pieces().write(metainfo.piecesRoot(), 3, piece(bytes, 3)));
         assertTrue(Thread.interrupted());
         store.close();
         hasher.bytes.set(0);
@@ -320,16 +320,16 @@ class ModelFileStoreTest {
         Path file = directory.resolve("model.gguf");
         Files.write(file, bytes);
         ModelFileStore store = open();
-        StoredFile first = store.adopt(file);
+        StoredFile first = store.adoption().adopt(file);
         assertEquals(metainfo("model.gguf", bytes), first.metainfo());
         assertTrue(first.isWhole());
         assertEquals(bytes.length, hasher.bytes.get());
         store.close();
-        assertEquals(first, open().adopt(file));
+        assertEquals(first, open().adoption().adopt(file));
         assertEquals(bytes.length, hasher.bytes.get(), "hashed again, though unchanged");
         bytes[7]++;
         Files.write(file, bytes);
-        StoredFile second = opened.getLast().adopt(file);
+        StoredFile second = opened.getLast().adoption().adopt(file);
         assertEquals(metainfo("model.gguf", bytes), second.metainfo());
         assertTrue(opened.getLast().find(first.piecesRoot()).isEmpty(), "the old content is still claimed");
     }
@@ -341,7 +341,7 @@ class ModelFileStoreTest {
         Path blob = Files.write(directory.resolve("0a1b"), bytes);
         Path link = Files.createSymbolicLink(directory.resolve("model.gguf"), blob.getFileName());
         ModelFileStore store = open();
-        StoredFile adopted = store.adopt(link);
+        StoredFile adopted = store.adoption().adopt(link);
         assertEquals(metainfo("model.gguf", bytes), adopted.metainfo());
         store.close();
         assertEquals(adopted, open().find(adopted.piecesRoot()).orElseThrow());
@@ -361,7 +361,7 @@ class ModelFileStoreTest {
         for (Metainfo name : List.of(one, other)) {
             assertEquals(
                     name,
-                    store.adopt(Files.write(directory.resolve(name.name()), bytes))
+                    store.adoption().adopt(Files.write(directory.resolve(name.name()), bytes))
                             .metainfo());
         }
         assertEquals(other, store.find(other.infoHash()).orElseThrow().metainfo());
@@ -381,15 +381,15 @@ class ModelFileStoreTest {
         Path one = Files.write(directory.resolve("a.gguf"), bytes);
         Path other = Files.write(directory.resolve("b.gguf"), bytes);
         ModelFileStore store = open();
-        store.adopt(one);
-        store.adopt(other);
-        store.adopt(other);
+        store.adoption().adopt(one);
+        store.adoption().adopt(other);
+        store.adoption().adopt(other);
         Files.delete(one);
         store.sweep();
-        assertEquals(metainfo("b.gguf", bytes), store.adopt(other).metainfo());
+        assertEquals(metainfo("b.gguf", bytes), store.adoption().adopt(other).metainfo());
         assertEquals(2 * bytes.length, hasher.bytes.get());
         Files.write(other, randomBytes(PIECE));
-        assertEquals(metainfo("b.gguf", randomBytes(PIECE)), store.adopt(other).metainfo());
+        assertEquals(metainfo("b.gguf", randomBytes(PIECE)), store.adoption().adopt(other).metainfo());
     }
 
     @Test
@@ -398,7 +398,7 @@ class ModelFileStoreTest {
         Path file = directory.resolve("model.gguf");
         Files.write(file, bytes);
         ModelFileStore store = open();
-        StoredFile first = store.adopt(file);
+        StoredFile first = store.adoption().adopt(file);
         store.close();
         Files.write(file, randomBytes(5 * PIECE));
         assertTrue(open().find(first.piecesRoot()).isEmpty());
@@ -409,9 +409,9 @@ class ModelFileStoreTest {
         Path file = directory.resolve("model.gguf");
         Files.write(file, randomBytes(5 * PIECE));
         ModelFileStore store = open();
-        Hash256 piecesRoot = store.adopt(file).piecesRoot();
+        Hash256 piecesRoot = store.adoption().adopt(file).piecesRoot();
         Files.write(file, randomBytes(4 * PIECE));
-        IOException changed = assertThrows(IOException.class, () -> store.read(piecesRoot, 0, 1));
+        IOException changed = assertThrows(IOException.class, () -> store.pieces().read(piecesRoot, 0, 1));
         assertTrue(changed.getMessage().contains("has changed"), changed.getMessage());
         assertTrue(store.find(piecesRoot).isEmpty());
     }
@@ -422,21 +422,21 @@ class ModelFileStoreTest {
         Metainfo metainfo = metainfo("a.gguf", bytes);
         ModelFileStore store = open();
         store.begin(metainfo);
-        store.write(metainfo.piecesRoot(), 3, piece(bytes, 3));
-        store.write(metainfo.piecesRoot(), 1, piece(bytes, 1));
-        MemorySegment end = store.read(metainfo.piecesRoot(), 12, 2);
+        store.pieces().write(metainfo.piecesRoot(), 3, piece(bytes, 3));
+        store.pieces().write(metainfo.piecesRoot(), 1, piece(bytes, 1));
+        MemorySegment end = store.pieces().read(metainfo.piecesRoot(), 12, 2);
         assertArrayEquals(Arrays.copyOfRange(bytes, 3 * PIECE, bytes.length), end.toArray(ValueLayout.JAVA_BYTE));
         ByteBuffer copy = ByteBuffer.allocate(40_000);
-        store.read(metainfo.piecesRoot(), 5, 2, copy);
+        store.pieces().read(metainfo.piecesRoot(), 5, 2, copy);
         assertEquals(ByteBuffer.wrap(bytes, 5 * 16_384, 32_768), copy.flip());
         for (int p : new int[] {0, 2}) {
-            assertThrows(IOException.class, () -> store.read(metainfo.piecesRoot(), 3, 6));
-            store.write(metainfo.piecesRoot(), p, piece(bytes, p));
+            assertThrows(IOException.class, () -> store.pieces().read(metainfo.piecesRoot(), 3, 6));
+            store.pieces().write(metainfo.piecesRoot(), p, piece(bytes, p));
         }
-        assertThrows(IOException.class, () -> store.read(metainfo.piecesRoot(), 13, 2));
-        assertThrows(IOException.class, () -> store.read(metainfo.piecesRoot(), -1, 2));
+        assertThrows(IOException.class, () -> store.pieces().read(metainfo.piecesRoot(), 13, 2));
+        assertThrows(IOException.class, () -> store.pieces().read(metainfo.piecesRoot(), -1, 2));
         store.finish(metainfo.piecesRoot());
-        assertArrayEquals(bytes, store.read(metainfo.piecesRoot(), 0, 14).toArray(ValueLayout.JAVA_BYTE));
+        assertArrayEquals(bytes, store.pieces().read(metainfo.piecesRoot(), 0, 14).toArray(ValueLayout.JAVA_BYTE));
         assertTrue(store.remove(metainfo.piecesRoot()));
         assertEquals(bytes[bytes.length - 1], end.get(ValueLayout.JAVA_BYTE, end.byteSize() - 1));
         assertFalse(Files.exists(store.shardsDirectory().resolve("a.gguf")));
@@ -482,10 +482,10 @@ class ModelFileStoreTest {
         assertEquals(metainfo("shard-2.gguf", expected), written);
         assertEquals(expected.length, hasher.bytes.get());
         ModelFileStore store = open();
-        StoredFile file = store.adopt(place);
+        StoredFile file = store.adoption().adopt(place);
         assertEquals(written, file.metainfo());
         hasher.bytes.set(0);
-        assertEquals(file, store.adopt(place));
+        assertEquals(file, store.adoption().adopt(place));
         assertEquals(0, hasher.bytes.get());
     }
 
@@ -553,7 +553,7 @@ class ModelFileStoreTest {
         ModelFileStore store = open();
         Metainfo old = stored(store, "old.gguf", PIECE);
         long wanted = 1L << 60;
-        store.limit(wanted);
+        store.quota().limit(wanted);
         Metainfo coming = metainfo("new.gguf", randomBytes(PIECE + 1));
         assertThrows(IOException.class, () -> store.begin(coming, wanted));
         assertTrue(store.find(old.piecesRoot()).isPresent());
@@ -567,10 +567,10 @@ class ModelFileStoreTest {
         byte[] bytes = randomBytes(PIECE - 1);
         Metainfo other = metainfo("model.gguf", bytes);
         store.begin(other);
-        store.write(other.piecesRoot(), 0, ByteBuffer.wrap(bytes));
+        store.pieces().write(other.piecesRoot(), 0, ByteBuffer.wrap(bytes));
         StoredFile settled = store.settle(other.piecesRoot());
         assertArrayEquals(bytes, Files.readAllBytes(settled.path()));
-        store.requireUnchanged(used.piecesRoot());
+        store.pieces().requireUnchanged(used.piecesRoot());
     }
 
     @ParameterizedTest
@@ -616,7 +616,7 @@ class ModelFileStoreTest {
         ByteBuffer header = ByteBuffer.allocate(24).order(ByteOrder.LITTLE_ENDIAN);
         header.put("GGUF".getBytes(StandardCharsets.US_ASCII)).putInt(3); // then no tensors and no metadata
         Path file = Files.write(directory.resolve("vocabulary.gguf"), header.array());
-        assertTrue(open().adopt(file).isWhole());
+        assertTrue(open().adoption().adopt(file).isWhole());
     }
 
     @Test
@@ -628,7 +628,7 @@ class ModelFileStoreTest {
         Files.write(models.resolve("notes.txt"), randomBytes(5));
         Files.createDirectory(models.resolve("directory.gguf"));
         List<Path> problems = new ArrayList<>();
-        List<StoredFile> found = open().scan(models, (path, _) -> problems.add(path));
+        List<StoredFile> found = open().adoption().scan(models, (path, _) -> problems.add(path));
         assertEquals(
                 List.of("a.gguf", "b.gguf"),
                 found.stream().map(file -> file.metainfo().name()).toList());
@@ -694,7 +694,7 @@ class ModelFileStoreTest {
         Files.write(library.resolve("a.gguf"), randomBytes(100));
         Path link = Files.createSymbolicLink(directory.resolve("link"), library);
         ModelFileStore store = open();
-        store.adopt(directory, link.resolve("a.gguf"));
+        store.adoption().adopt(directory, link.resolve("a.gguf"));
         Files.delete(link);
         store.sweep();
         assertEquals(List.of(), store.list());
@@ -712,7 +712,7 @@ class ModelFileStoreTest {
         Metainfo metainfo = metainfo(name, bytes);
         store.begin(metainfo);
         for (int p = 0; p < metainfo.pieces().count(); p++) {
-            store.write(metainfo.piecesRoot(), p, piece(bytes, p));
+            store.pieces().write(metainfo.piecesRoot(), p, piece(bytes, p));
         }
         store.finish(metainfo.piecesRoot());
         return metainfo;
@@ -742,7 +742,7 @@ class ModelFileStoreTest {
         usedAt(used, 2);
         OfflineStoreListing catalog = OfflineStoreListing.open(directory.resolve("cache"), store.shardsDirectory());
         catalog.pin(catalog.find("pinned.gguf"), true);
-        store.limit(13 * PIECE);
+        store.quota().limit(13 * PIECE);
 
         stored(store, "new.gguf", 3 * PIECE + 4);
         assertEquals(List.of("older.gguf"), removed);
@@ -764,13 +764,13 @@ class ModelFileStoreTest {
     @Test
     void whatABegunFileWillStillTakeCountsAgainstTheQuotaUntilItIsLetGo() throws IOException {
         ModelFileStore store = open();
-        store.limit(10 * PIECE);
+        store.quota().limit(10 * PIECE);
         byte[] bytes = randomBytes(6 * PIECE);
         Metainfo first = metainfo("first.gguf", bytes);
         Metainfo second = metainfo("second.gguf", randomBytes(5 * PIECE));
         store.hold(first.piecesRoot(), "fetching");
         store.begin(first);
-        store.write(first.piecesRoot(), 0, piece(bytes, 0));
+        store.pieces().write(first.piecesRoot(), 0, piece(bytes, 0));
         store.hold(second.piecesRoot(), "fetching");
         IOException full = assertThrows(IOException.class, () -> store.begin(second));
         assertTrue(
@@ -790,10 +790,10 @@ class ModelFileStoreTest {
         byte[] bytes = randomBytes(4 * PIECE + 7);
         Metainfo partial = metainfo("a.gguf", bytes);
         store.begin(partial);
-        store.write(partial.piecesRoot(), 4, piece(bytes, 4));
+        store.pieces().write(partial.piecesRoot(), 4, piece(bytes, 4));
         store.hold(whole.piecesRoot(), "layers 0-3");
         Path outside = Files.write(directory.resolve("c.gguf"), randomBytes(9));
-        store.adopt(outside);
+        store.adoption().adopt(outside);
         OfflineStoreListing catalog = OfflineStoreListing.open(directory.resolve("cache"), store.shardsDirectory());
         List<OfflineStoreListing.Item> items = catalog.items();
         assertEquals(
@@ -850,14 +850,14 @@ class ModelFileStoreTest {
     void aFileThatIsWrittenAnewStaysHereWhileItIsRead() throws Exception {
         ModelFileStore store = open();
         Path file = Files.write(directory.resolve("a.gguf"), randomBytes(PIECE));
-        Hash256 root = store.adopt(file).piecesRoot();
+        Hash256 root = store.adoption().adopt(file).piecesRoot();
         var written = new AtomicBoolean();
         try (var readers = Executors.newFixedThreadPool(4)) {
             for (int i = 0; i < 4; i++) {
                 readers.execute(() -> {
                     while (!written.get()) {
                         try {
-                            store.requireUnchanged(root);
+                            store.pieces().requireUnchanged(root);
                         } catch (IOException changed) {
                             Thread.onSpinWait();
                         }
@@ -867,7 +867,7 @@ class ModelFileStoreTest {
             try {
                 for (int time = 0; time < 200; time++) {
                     Files.setLastModifiedTime(file, FileTime.fromMillis(time));
-                    store.adopt(file);
+                    store.adoption().adopt(file);
                     assertTrue(store.find(root).isPresent(), "it is forgotten");
                 }
             } finally {
@@ -987,7 +987,7 @@ class ModelFileStoreTest {
         ModelFileStore store = open();
         store.close();
 
-        assertThrows(IOException.class, () -> store.adopt(file));
+        assertThrows(IOException.class, () -> store.adoption().adopt(file));
         assertEquals(List.of(), open().list());
     }
 }

@@ -66,7 +66,7 @@ class UsersOwnFilesTest {
     void theQuotaEvictsOnlyWhatWasFetched() throws IOException {
         copyIn(1);
         Path fetched = store.settle(fetch("b.gguf", 2)).path();
-        store.limit(2 * SIZE);
+        store.quota().limit(2 * SIZE);
         store.hold(fetch("c.gguf", 3), "a stage");
         assertFalse(Files.exists(fetched));
 
@@ -81,7 +81,7 @@ class UsersOwnFilesTest {
     void aNamesakeDoesNotOverwriteIt(boolean isAdopted, boolean isPushed) throws IOException {
         Files.write(own, bytes(1));
         if (isAdopted) {
-            store.adopt(own);
+            store.adoption().adopt(own);
         }
         Hash256 other = fetch("a.gguf", 2);
         Path arrived = (isPushed ? store.finish(other) : store.settle(other)).path();
@@ -136,12 +136,12 @@ class UsersOwnFilesTest {
     }
 
     private Hash256 copyIn(int seed) throws IOException {
-        return store.adopt(Files.write(own, bytes(seed))).piecesRoot();
+        return store.adoption().adopt(Files.write(own, bytes(seed))).piecesRoot();
     }
 
     private Hash256 fetch(String name, int seed) throws IOException {
         Hash256 file = store.begin(metainfo(name, seed)).piecesRoot();
-        store.write(file, 0, ByteBuffer.wrap(bytes(seed)));
+        store.pieces().write(file, 0, ByteBuffer.wrap(bytes(seed)));
         return file;
     }
 

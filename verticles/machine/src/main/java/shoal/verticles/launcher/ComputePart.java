@@ -105,7 +105,7 @@ final class ComputePart {
             return;
         }
         String name = "shard-" + pinned + ".gguf";
-        files.scan(
+        files.adoption().scan(
                 files.shardsDirectory(),
                 (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
         for (StoredFile file : files.list()) {

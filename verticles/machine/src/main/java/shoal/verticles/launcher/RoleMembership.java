@@ -70,7 +70,7 @@ public final class RoleMembership implements Membership {
 
     @Override
     public void limit(ModelFileStore store, long quotaBytes) throws IOException {
-        store.limit(quotaBytes);
+        store.quota().limit(quotaBytes);
         if (quotaBytes > 0) {
             store.takeOverUnmarked();
         }

@@ -182,10 +182,10 @@ public abstract sealed class RosterMembership implements Membership permits Owne
 
     @Override
     public void limit(ModelFileStore store, long quotaBytes) throws IOException {
-        store.expectGuard();
-        store.limit(quotaBytes);
+        store.quota().expectGuard();
+        store.quota().limit(quotaBytes);
         if (quotaBytes == 0) {
-            store.keepReserve();
+            store.quota().keepReserve();
         }
     }
 

@@ -4,45 +4,21 @@ import shoal.codec.wire.ConnectionFrame;
 
 import shoal.codec.wire.DhtFrame;
 
-import static io.vertx.core.net.QuicCongestionControlAlgorithm.BBR;
 
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelInitializer;
 import io.vertx.core.Context;
 import io.vertx.core.Deployable;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
-import io.vertx.core.http.ClientAuth;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxInternal;
-import io.vertx.core.net.ClientSSLOptions;
-import io.vertx.core.net.KeyCertOptions;
-import io.vertx.core.net.QuicClientConfig;
-import io.vertx.core.net.QuicConfig;
 import io.vertx.core.net.QuicConnection;
-import io.vertx.core.net.QuicServer;
-import io.vertx.core.net.QuicServerConfig;
-import io.vertx.core.net.QuicStream;
-import io.vertx.core.net.ServerSSLOptions;
-import io.vertx.core.net.SocketAddress;
-import io.vertx.core.net.TrustOptions;
-import java.net.DatagramSocket;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.SocketException;
-import java.net.UnknownHostException;
 import java.time.Duration;
 import java.time.InstantSource;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -54,12 +30,10 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.relay.Mark;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
-import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -81,30 +55,24 @@ import shoal.verticles.peer.RelayRegistration;
  */
 public final class QuicEndpoint implements PeerNetwork {
 
-    /**
-     * The system property that chooses CUBIC instead of BBR. Netty's QUIC does not pace, so BBR falls behind where a buffer holds about four
-     * datagrams. With 1 % of random loss it is 2.5 times as fast (CongestionTest).
-     */
-    public static final String CUBIC_PROPERTY = "shoal.quic.cubic";
+
 
     private static final Logger LOG = LoggerFactory.getLogger(QuicEndpoint.class);
-    private static final Timeouts TIMEOUT =
+    static final Timeouts TIMEOUT =
             new Timeouts(Duration.ofSeconds(10), Duration.ofSeconds(2), Duration.ofSeconds(60), Duration.ofSeconds(30));
 
-    private static final long CONNECTION_WINDOW_BYTES = 64L << 20;
-    private static final long STREAM_WINDOW_BYTES = 32L << 20;
-    private static final int MAX_STREAMS = 4096;
+
+
+
     /** That others have made, and on which they have rights. {@link UnauthenticatedConnections} bounds the rest. */
     private static final int MAX_TAKEN = 1024;
 
-    /** A frame gets its memory when it is announced, so the guests in the pool can claim no more than 8 MiB. */
-    private static final int MAX_GUEST_STREAMS = 8;
 
-    private static final int MAX_GUEST_FRAME_BYTES = 8 * 1024;
-    private static final int MAX_ADDRESS_BOOK = 4096;
 
-    /** A status leaves a connection to each member, and each that is kept costs pings. This many cover the controllers and administrators. */
-    private static final int MAX_KEPT_UNUSED = 8;
+
+
+
+
 
     private final VertxInternal vertx;
     private final Identity identity;
@@ -114,19 +82,18 @@ public final class QuicEndpoint implements PeerNetwork {
     private final ContextInternal loop;
     private final StreamAcceptors acceptors = new StreamAcceptors();
 
-    private final Map<NodeId, QuicPeer> peers = new HashMap<>();
-    /** Connections under a {@link StaleConnectionCheck}. Callers wait for its verdict, since what they sent into a dead one would vanish unnoticed. */
-    private final Map<QuicPeer, Future<?>> doubted = new HashMap<>();
 
-    private final Set<QuicPeer> connections = new HashSet<>();
-    private final Set<QuicPeer> fromBeforeSleep = new HashSet<>();
-    private final Map<Endpoint, Future<QuicPeer>> dialing = new HashMap<>();
-    private final List<Consumer<PeerConnection>> peerListeners = new CopyOnWriteArrayList<>();
-    private final List<Consumer<PeerConnection>> lossListeners = new CopyOnWriteArrayList<>();
+
+
+
+
+
+
+
     private volatile Supplier<List<Endpoint>> busMembers = List::of;
     private volatile Supplier<Future<?>> busOpener = Future::succeededFuture;
     private volatile boolean wantsBus;
-    private final LinkedHashMap<NodeId, Contact> addressBook = new LinkedHashMap<>();
+
     private final PeerAccessGate gate;
     private final HelloHandshake greeting;
     private final NatTraversal routing;
@@ -134,12 +101,15 @@ public final class QuicEndpoint implements PeerNetwork {
     private final UpgradeChannel upgrades;
     private final StrangerLog strangerLog = new StrangerLog(System.nanoTime());
     private final UnauthenticatedConnections strangers;
-    private @Nullable QuicServer server;
+private final QuicSockets sockets;
+private final ConnectionTable table;
+private final IncomingStreams incoming;
+
     private volatile List<Endpoint> told;
-    private Endpoint bound;
-    private volatile InstantSource wallClock = InstantSource.system();
+
+
     private long pings = -1;
-    private long awakeAtMillis = System.currentTimeMillis();
+
 
     /**
      * How long it waits for others.
@@ -206,7 +176,9 @@ public final class QuicEndpoint implements PeerNetwork {
         this.own = new LoopbackPeer(this, greeting, acceptors, settings.cluster());
         this.strangers = new UnauthenticatedConnections(routing.underlay(), strangerLog);
         this.told = settings.advertised();
-        this.bound = settings.bind() == null ? new Endpoint("0.0.0.0", 0) : settings.bind();
+        this.sockets = new QuicSockets(this.vertx, settings, timeout.idle(), routing);
+this.table = new ConnectionTable(loop, timeout, routing, upgrades, this::isOwn);
+this.incoming = new IncomingStreams(loop, settings.role(), acceptors, greeting, strangers, upgrades);
     }
 
     /** Falls silent without a word to any peer. Any thread may call it, and {@link #close} must still follow. */
@@ -248,7 +220,7 @@ public final class QuicEndpoint implements PeerNetwork {
         Promise<QuicEndpoint> opened = endpoint.vertx.promise();
         endpoint.loop.runOnContext(_ -> endpoint.gate
                 .prepare(endpoint.loop)
-                .compose(_ -> endpoint.start())
+                .compose(_ -> endpoint.sockets.open(identity, endpoint.strangers, endpoint::accept))
                 .onSuccess(_ -> endpoint.pings =
                         endpoint.vertx.setPeriodic(timeout.ping().toMillis(), _ -> endpoint.ping()))
                 .map(endpoint)
@@ -256,155 +228,37 @@ public final class QuicEndpoint implements PeerNetwork {
         return opened.future();
     }
 
-    /** A peer that does not acknowledge is gone: the transport gives the connection up when its time is over. */
+
+
     private void ping() {
-        noticeSleep();
-        for (QuicPeer peer : inUse()) {
-            // Any packet from the peer does what a ping would. A connection without streams gets every second one.
-            long dueNanos = timeout.ping().toNanos() * (peer.openStreams() > 0 ? 3 : 6) / 4;
-            if (!(peer.link() instanceof MigratingPath link) || link.silenceNanos() > dueNanos) {
-                peer.say(new DhtFrame.Ping());
-            }
-        }
-        routing.lookForCables();
-        strangerLog.summarise(System.nanoTime());
-    }
+table.ping();
+routing.lookForCables();
+strangerLog.summarise(System.nanoTime());
+}
 
-    /** A plain connection follows a new address of this side only after a packet has come from there. */
+/** A plain connection follows a new address of this side only after a packet has come from there. */
     void pingNow() {
-        inUse().forEach(peer -> peer.say(new DhtFrame.Ping()));
+        table.inUse().forEach(peer -> peer.say(new DhtFrame.Ping()));
     }
 
-    /** The connections that are kept alive. The others end at the idle timeout, unless the peer keeps them. */
-    private List<QuicPeer> inUse() {
-        long now = System.nanoTime();
-        long longest = connections.stream()
-                .mapToLong(peer -> peer.unusedNanos(now))
-                .filter(nanos -> nanos > 0)
-                .sorted()
-                .skip(MAX_KEPT_UNUSED)
-                .findFirst()
-                .orElse(Long.MAX_VALUE);
-        long limit =
-                Math.min(timeout.unused().toNanos(), Math.max(timeout.idle().toNanos(), longest));
-        return connections.stream()
-                .filter(peer -> peer.unusedNanos(now) < limit)
-                .toList();
-    }
 
-    /**
-     * Peers give our connections up while this machine sleeps, and what we then send on them is lost without an error. So new streams
-     * get new connections. The old ones stay open, because the clock may only have been set forward.
-     */
-    private void noticeSleep() {
-        long now = wallClock.millis();
-        if (now - awakeAtMillis > TIMEOUT.idle().toMillis()) {
-            fromBeforeSleep.addAll(peers.values());
-            peers.clear();
-            dialing.values().removeIf(Future::isComplete);
-        }
-        awakeAtMillis = now;
-    }
+
+
 
     /** Replaces the wall clock, for tests. */
     void useClock(InstantSource clock) {
-        wallClock = clock;
+        table.wallClock = clock;
     }
 
-    private Future<Void> start() {
-        KeyCertOptions keys = KeyCertOptions.wrap(new HandshakeKey(identity));
-        TrustOptions trust = TrustOptions.wrap(new SelfSignedTrustManager());
-        List<String> protocols = List.of(settings.protocol(), Protocol.UPGRADE);
-        var clientConfig = new QuicClientConfig();
-        int payloadBytes = payloadBytes();
-        tune(clientConfig.getTransportConfig(), payloadBytes);
-        clientConfig.setConnectTimeout(Duration.ofSeconds(5));
-        var ssl = new ClientSSLOptions()
-                .setHostnameVerificationAlgorithm("")
-                .setKeyCertOptions(keys)
-                .setTrustOptions(trust)
-                .setApplicationLayerProtocols(protocols);
-        var client = new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes, routing.underlay());
-        var tellsOfSocket = new ChannelInitializer<>() {
-            @Override
-            protected void initChannel(Channel socket) {
-                routing.underlay().opened(socket);
-            }
-        };
-        routing.dialler().use(client, new UdpTuning.Client(vertx, clientConfig, ssl, payloadBytes, tellsOfSocket));
-        Endpoint bind = settings.bind();
-        if (bind == null) {
-            return client.bind(SocketAddress.inetSocketAddress(0, "0.0.0.0"))
-                    .onSuccess(_ -> routing.opened())
-                    .mapEmpty();
-        }
-        var serverConfig = new QuicServerConfig();
-        tune(serverConfig.getTransportConfig(), payloadBytes);
-        serverConfig.setReuseAddress(false); // else a second process would silently share the port
-        QuicServer created = new UdpTuning.Server(
-                vertx,
-                serverConfig,
-                new ServerSSLOptions()
-                        .setKeyCertOptions(keys)
-                        .setTrustOptions(trust)
-                        .setClientAuth(ClientAuth.REQUIRED)
-                        .setApplicationLayerProtocols(protocols),
-                client,
-                routing.underlay(),
-                strangers,
-                this::accept);
-        server = created;
-        return created.listen(bind.port(), bind.host())
-                .recover(failure -> Future.failedFuture(new IllegalStateException(unusable(bind, failure), failure)))
-                .map(address -> {
-                    bound = new Endpoint(bind.host(), address.port());
-                    routing.opened();
-                    return null;
-                });
-    }
 
-    /** The host was looked up just before, so that nothing is waited for here. */
-    private static String unusable(Endpoint bind, Throwable failure) {
-        boolean isUnknown = new InetSocketAddress(bind.host(), bind.port()).isUnresolved();
-        String why = isUnknown ? "there is no host by that name" : rootMessage(failure);
-        boolean isElsewhere = isUnknown || !canBindAnyPort(bind);
-        return "UDP " + bind + " cannot be used: " + why
-                + (isElsewhere
-                        ? ". Name an address of this machine with --listen-addr, or 0.0.0.0 for all."
-                        : ". Choose another with --port, or 0 for any free one.");
-    }
 
-    /** Tells a foreign address from a taken port. Java has one exception for both, worded in the user's language. */
-    private static boolean canBindAnyPort(Endpoint bind) {
-        try (var _ = new DatagramSocket(new InetSocketAddress(bind.host(), 0))) {
-            return true;
-        } catch (SocketException foreign) {
-            return false;
-        }
-    }
 
-    /** An endpoint on loopback alone speaks with no other machine; all others keep to what any network carries. */
-    private int payloadBytes() {
-        Endpoint bind = settings.bind();
-        try {
-            return bind != null && InetAddress.getByName(bind.host()).isLoopbackAddress()
-                    ? UdpTuning.LOOPBACK_PAYLOAD_BYTES
-                    : UdpTuning.NETWORK_PAYLOAD_BYTES;
-        } catch (UnknownHostException unknown) {
-            return UdpTuning.NETWORK_PAYLOAD_BYTES;
-        }
-    }
 
-    private void tune(QuicConfig transport, int payloadBytes) {
-        transport.setInitialMaxData(CONNECTION_WINDOW_BYTES);
-        transport.setInitialMaxStreamDataBidiLocal(STREAM_WINDOW_BYTES);
-        transport.setInitialMaxStreamDataBidiRemote(STREAM_WINDOW_BYTES);
-        transport.setInitialMaxStreamsBidi(MAX_STREAMS);
-        transport.setMaxIdleTimeout(timeout.idle());
-        if (payloadBytes != UdpTuning.LOOPBACK_PAYLOAD_BYTES && !Boolean.getBoolean(CUBIC_PROPERTY)) {
-            transport.setCongestionControlAlgorithm(BBR); // there a lost datagram does not mean a full path
-        }
-    }
+
+
+
+
+
 
     @Override
     public Vertx vertx() {
@@ -418,7 +272,7 @@ public final class QuicEndpoint implements PeerNetwork {
 
     /** The bound address as this machine itself reaches it. */
     public Endpoint here() {
-        return here(bound);
+        return here(bound());
     }
 
     public static Endpoint here(Endpoint bound) {
@@ -431,7 +285,7 @@ public final class QuicEndpoint implements PeerNetwork {
 
     /** Where this process listens. */
     public Endpoint bound() {
-        return bound;
+        return sockets.bound();
     }
 
     @Override
@@ -441,10 +295,10 @@ public final class QuicEndpoint implements PeerNetwork {
         }
         List<Endpoint> addresses = told;
         if (addresses.isEmpty()) {
-            return List.of(bound);
+            return List.of(bound());
         }
         return addresses.stream()
-                .map(endpoint -> endpoint.port() == 0 ? new Endpoint(endpoint.host(), bound.port()) : endpoint)
+                .map(endpoint -> endpoint.port() == 0 ? new Endpoint(endpoint.host(), bound().port()) : endpoint)
                 .toList();
     }
 
@@ -474,7 +328,7 @@ public final class QuicEndpoint implements PeerNetwork {
             return routing.tunnels().listen().recover(failure -> {
                 LOG.warn(
                         "TCP {} cannot be used: {}. Machines without UDP cannot use this relay; choose another --port.",
-                        bound,
+bound(),
                         rootMessage(failure));
                 return Future.succeededFuture();
             });
@@ -564,12 +418,12 @@ public final class QuicEndpoint implements PeerNetwork {
 
     @Override
     public void onPeer(Consumer<PeerConnection> listener) {
-        listen(peerListeners, listener);
+        listen(table.peerListeners, listener);
     }
 
     @Override
     public void onPeerLost(Consumer<PeerConnection> listener) {
-        listen(lossListeners, listener);
+        listen(table.lossListeners, listener);
     }
 
     @Override
@@ -596,14 +450,14 @@ public final class QuicEndpoint implements PeerNetwork {
     public Future<PeerConnection> connect(NodeId id) {
         return onLoop(() -> isOwn(id)
                 ? Future.succeededFuture(own)
-                : reach(id, addressBook.get(id)).compose(upgrades::requireSameVersion));
+                : table.reach(id, table.contactOf(id)).compose(upgrades::requireSameVersion));
     }
 
     @Override
     public Future<PeerConnection> connect(Contact contact) {
         return onLoop(() -> isOwn(contact.id())
                 ? Future.succeededFuture(own)
-                : reach(contact.id(), contact).compose(upgrades::requireSameVersion));
+                : table.reach(contact.id(), contact).compose(upgrades::requireSameVersion));
     }
 
     /** A command that takes no connections may have the key of the machine that it talks to. */
@@ -611,54 +465,24 @@ public final class QuicEndpoint implements PeerNetwork {
         return id.equals(nodeId()) && settings.bind() != null;
     }
 
-    private Future<QuicPeer> reach(NodeId id, @Nullable Contact hint) {
-        noticeSleep();
-        QuicPeer known = peers.get(id);
-        if (known != null && known.isOpen()) {
-            Future<?> verdict = doubted.get(known);
-            return verdict == null || verdict.isComplete()
-                    ? Future.succeededFuture(known)
-                    : verdict.transform(_ -> reach(id, hint));
-        }
-        if (upgrades.openTo(id) instanceof QuicPeer other) {
-            return Future.succeededFuture(other);
-        }
-        List<Endpoint> hints = hint == null ? List.of() : hint.endpoints();
-        boolean alone = hints.size() == 1
-                && hints.getFirst().peer() == null
-                && !routing.dialler().isRacing(id)
-                && !routing.prefersLinks()
-                && routing.routesTo(Mark.of(id, Hash256.ZERO)).isEmpty()
-                && !routing.relays().isPending();
-        Future<QuicPeer> made =
-                alone ? dial(hints.getFirst(), id) : routing.dialler().reach(id, hints);
-        return made.recover(failure -> {
-            QuicPeer came = peers.get(id); // the peer may have dialled meanwhile
-            return came != null && came.isOpen() ? Future.succeededFuture(came) : Future.failedFuture(failure);
-        });
-    }
+
 
     @Override
     public void introduce(Contact contact) {
-        loop.runOnContext(_ -> remember(contact));
+        loop.runOnContext(_ -> table.remember(contact));
     }
 
-    private void remember(Contact contact) {
-        addressBook.putLast(contact.id(), contact);
-        if (addressBook.size() > MAX_ADDRESS_BOOK) {
-            addressBook.pollFirstEntry();
-        }
-    }
+
 
     @Override
     public Future<List<PeerConnection>> connected() {
-        return onLoop(() -> Future.succeededFuture(List.copyOf(peers.values())));
+        return onLoop(() -> Future.succeededFuture(table.peers()));
     }
 
     @Override
     public Future<Void> readmit() {
         return onLoop(() -> {
-            for (QuicPeer peer : List.copyOf(connections)) {
+            for (QuicPeer peer : table.all()) {
                 try {
                     if (peer.right() != Right.GUEST
                             && peer.said().introduction().membership().hasRemaining()) {
@@ -666,7 +490,7 @@ public final class QuicEndpoint implements PeerNetwork {
                     }
                 } catch (PeerRefusedException refused) {
                     peer.admit(PeerAccessGate.GUEST);
-                    closed(peer);
+                    ConnectionTable.closed(peer);
                 }
             }
             return Future.succeededFuture();
@@ -677,20 +501,12 @@ public final class QuicEndpoint implements PeerNetwork {
         return acceptors.kinds();
     }
 
-    /** With one address and no relay there is nothing to race, and callers that dial the address share the attempt. */
-    private Future<QuicPeer> dial(Endpoint target, NodeId id) {
-        return dial(target)
-                .compose(peer -> peer.id().equals(id)
-                        ? Future.succeededFuture(peer)
-                        : Future.failedFuture(new PeerRefusedException(
-                                ErrorCode.LOST,
-                                target + " is " + peer.id().toShortHex() + ", not " + id.toShortHex() + ".")));
-    }
+
 
     @Override
     public Future<PeerConnection> connect(Endpoint target) {
         NodeId named = settings.bind() != null && target.equals(here()) ? nodeId() : target.peer();
-        return named != null ? connect(named) : onLoop(() -> dial(target).compose(upgrades::requireSameVersion));
+        return named != null ? connect(named) : onLoop(() -> table.dial(target).compose(upgrades::requireSameVersion));
     }
 
     @Override
@@ -707,7 +523,7 @@ public final class QuicEndpoint implements PeerNetwork {
         return onLoop(() -> {
             Bounds.requireRange("bytes of a node id", prefix.length, Mark.SIZE_BYTES, Hash256.SIZE_BYTES);
             Contact known =
-                    prefix.length == Hash256.SIZE_BYTES ? addressBook.get(new NodeId(Hash256.of(prefix))) : null;
+                    prefix.length == Hash256.SIZE_BYTES ? table.contactOf(new NodeId(Hash256.of(prefix))) : null;
             List<Endpoint> all = Stream.concat(hints.stream(), known == null ? Stream.of() : known.endpoints().stream())
                     .distinct()
                     .toList();
@@ -715,18 +531,7 @@ public final class QuicEndpoint implements PeerNetwork {
         });
     }
 
-    private Future<QuicPeer> dial(Endpoint target) {
-        noticeSleep();
-        Future<QuicPeer> pending = dialing.get(target);
-        if (pending != null && !(pending.succeeded() && !pending.result().isOpen())) {
-            return pending;
-        }
-        Promise<QuicPeer> connected = loop.promise();
-        dialing.put(target, connected.future());
-        connected.future().onFailure(_ -> dialing.remove(target, connected.future()));
-        routing.dialler().dial(target, false).onComplete(connected);
-        return connected.future();
-    }
+
 
     // ------------------------------------------------------------------------------------ streams that come
 
@@ -738,13 +543,13 @@ public final class QuicEndpoint implements PeerNetwork {
             return;
         }
         var holder = new QuicPeer[1];
-        connection.streamHandler(stream -> openedByPeer(connection, id, stream, holder));
+        connection.streamHandler(stream -> incoming.opened(connection, id, stream, holder));
         connection.closeHandler(_ -> {
             if (link != null) {
                 routing.later(link::close);
             }
             if (holder[0] != null) {
-                lost(holder[0]);
+                table.lost(holder[0]);
             }
         });
     }
@@ -755,7 +560,7 @@ public final class QuicEndpoint implements PeerNetwork {
             strangers.welcomed(connection, timeout.guest());
             return;
         }
-        long taken = connections.stream()
+        long taken = table.all().stream()
                 .filter(peer -> !peer.isOutgoing() && peer.right() != Right.GUEST)
                 .count();
         if (taken >= maxTaken) {
@@ -765,153 +570,31 @@ public final class QuicEndpoint implements PeerNetwork {
         strangers.admitted(connection);
     }
 
-    /** Reads the stream's kind, one byte for all kinds there are, and hands the rest on. */
-    private void openedByPeer(QuicConnection connection, NodeId id, QuicStream stream, @Nullable QuicPeer[] holder) {
-        stream.pause();
-        // A peer may withdraw a stream before its first byte is read, which is no error here.
-        stream.exceptionHandler(failure -> LOG.debug("a new stream of {}: {}", id.toShortHex(), failure.toString()));
-        if (!strangers.mayOpen(connection)) {
-            return;
-        }
-        stream.handler(first -> {
-            if (first.length() == 0) {
-                return;
-            }
-            stream.handler(_ -> {}); // What follows on a stream that is turned down is no kind.
-            QuicPeer peer = holder[0];
-            Buffer rest = first.slice(1, first.length());
-            if (peer == null) {
-                if (first.getByte(0) == StreamKind.CONTROL.number() && stream.id() == 0) {
-                    greeting.readHello(connection, id, stream, rest, holder);
-                } else {
-                    stream.reset(0);
-                }
-                return;
-            }
-            StreamKind kind;
-            try {
-                kind = StreamKind.ofNumber(first.getByte(0) & 0xff);
-            } catch (MalformedException unknown) {
-                peer.blame("opened a stream: " + unknown.getMessage());
-                stream.reset(0);
-                return;
-            }
-            handOver(peer, kind, stream, rest);
-        });
-        stream.resume();
-    }
 
-    private ConnectionFrame.@Nullable Refused refusalOf(QuicPeer peer, StreamKind kind) {
-        if (!acceptors.kinds().contains(kind)) {
-            return new ConnectionFrame.Refused(
-                    ErrorCode.UNSUPPORTED, "a " + settings.role().text() + " takes no streams of kind " + kind);
-        }
-        return peer.right().includes(Right.toOpen(kind))
-                ? null
-                : new ConnectionFrame.Refused(
-                        ErrorCode.NOT_ALLOWED,
-                        "this needs the right '" + Right.toOpen(kind).text() + "', and this machine has '"
-                                + peer.right().text() + "'. Ask the swarm's owner for another invitation.");
-    }
 
-    private void handOver(QuicPeer peer, StreamKind kind, QuicStream stream, Buffer rest) {
-        StreamAcceptors.Acceptor acceptor =
-                peer.isOfOtherVersion() ? upgrades.acceptor(peer, kind) : acceptors.sole(kind);
-        ConnectionFrame.Refused refusal = peer.isOfOtherVersion() && acceptor == null
-                ? new ConnectionFrame.Refused(ErrorCode.VERSION, upgrades.sentence(peer))
-                : refusalOf(peer, kind);
-        if (refusal != null) {
-            stream.write(Buffer.buffer(FrameEncoder.toBytes(refusal)));
-            stream.end();
-            stream.abort(0);
-            return;
-        }
-        boolean isStranger = peer.right() == Right.GUEST;
-        if (isStranger && peer.openStreams() >= MAX_GUEST_STREAMS) {
-            stream.reset(0);
-            stream.abort(0);
-            return;
-        }
-        stream.pause();
-        var frames = new QuicFrameStream(peer, kind, stream, acceptor == null ? loop : acceptor.owner());
-        if (isStranger) {
-            frames.limit(MAX_GUEST_FRAME_BYTES);
-        }
-        frames.begin(rest);
-        if (acceptor == null) {
-            frames.offerTo(acceptors);
-        } else {
-            acceptor.owner().runOnContext(_ -> acceptor.handler().accept(frames));
-        }
-    }
+
+
+
 
     // -------------------------------------------------------------------------------------------------- peers
 
     /** The hello is done. On the event loop. */
     void established(QuicPeer peer) {
-        connections.add(peer);
         MigratingPath link = peer.link();
         if (link != null) {
             link.established(peer);
         }
         if (peer.isOutgoing()) {
             peer.connection()
-                    .streamHandler(stream -> openedByPeer(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}));
-            peer.connection().closeHandler(_ -> lost(peer));
+                    .streamHandler(stream -> incoming.opened(peer.connection(), peer.id(), stream, new QuicPeer[] {peer}));
+            peer.connection().closeHandler(_ -> table.lost(peer));
         }
-        if (peer.isOfOtherVersion()) {
-            upgrades.established(peer);
-            return;
-        }
-        if (peer.isGuest() || isOwn(peer.id())) {
-            return;
-        }
-        upgrades.forget(peer.id());
-        QuicPeer before = peers.get(peer.id());
-        if (before == null || !before.isOpen()) {
-            peers.put(peer.id(), peer);
-        } else if (peer.role() != Role.CLIENT) { // A command may have its machine's key.
-            replaceIfDead(before, peer);
-        }
-        if (peer.isReachable()) {
-            remember(peer.contact());
-        }
-        LOG.debug("connected with {}", peer);
-        peerListeners.forEach(listener -> listener.accept(peer));
+table.add(peer);
     }
 
-    private void replaceIfDead(QuicPeer earlier, QuicPeer later) {
-        Future<?> verdict = new StaleConnectionCheck(loop, earlier, later)
-                .isDead()
-                .map(isDead -> {
-                    if (isDead) {
-                        closed(earlier);
-                        lost(earlier);
-                        if (peers.putIfAbsent(later.id(), later) == null) {
-                            peerListeners.forEach(listener -> listener.accept(later));
-                        }
-                    }
-                    return isDead;
-                })
-                .timeout(StaleConnectionCheck.LONGEST_WAIT_MILLIS, TimeUnit.MILLISECONDS);
-        doubted.put(earlier, verdict);
-        verdict.onComplete(_ -> doubted.remove(earlier, verdict));
-    }
 
-    private void lost(QuicPeer peer) {
-        peer.markClosed();
-        connections.remove(peer);
-        upgrades.lost(peer);
-        MigratingPath link = peer.link();
-        if (link != null) {
-            routing.later(link::close); // the codec has yet to send the close
-        }
-        if (peers.remove(peer.id(), peer) || fromBeforeSleep.remove(peer) && !peers.containsKey(peer.id())) {
-            LOG.debug("lost {}", peer);
-            lossListeners.forEach(listener -> listener.accept(peer));
-        }
-        dialing.values().removeIf(pending -> pending.succeeded() && pending.result() == peer);
-    }
+
+
 
     Future<FrameStream> openStream(QuicPeer peer, StreamKind kind, Context owner) {
         Promise<FrameStream> opened = ((ContextInternal) owner).promise();
@@ -936,36 +619,27 @@ public final class QuicEndpoint implements PeerNetwork {
     }
 
     Future<Void> close(QuicPeer peer) {
-        return onLoop(() -> closed(peer));
+        return onLoop(() -> ConnectionTable.closed(peer));
     }
 
-    private static Future<Void> closed(QuicPeer peer) {
-        peer.markClosed(); // from now on, whether the other side has heard it or not
-        return peer.connection().close();
-    }
+
 
     /** Closes all connections and the socket. */
     public Future<Void> close() {
         return onLoop(() -> {
             vertx.cancelTimer(pings);
-            lossListeners.clear(); // The peers are not gone; we are.
+            table.lossListeners.clear(); // The peers are not gone; we are.
             // Linked connections first, since their last packets need the relays.
-            return closeAll(peer -> peer.link() != null)
+            return table.closeAll(peer -> peer.link() != null)
                     .transform(_ -> {
                         routing.close();
-                        return closeAll(_ -> true);
+                        return table.closeAll(_ -> true);
                     })
-                    .transform(_ -> server == null ? Future.succeededFuture() : server.close())
-                    .transform(_ -> routing.closeSockets());
+                    .transform(_ -> sockets.close());
         });
     }
 
-    private Future<?> closeAll(Predicate<QuicPeer> which) {
-        return Future.join(List.copyOf(connections).stream()
-                .filter(which)
-                .map(QuicEndpoint::closed)
-                .toList());
-    }
+
 
     private <T> Future<T> onLoop(Supplier<Future<T>> task) {
         Promise<T> done = vertx.promise();

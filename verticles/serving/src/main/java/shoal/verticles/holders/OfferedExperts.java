@@ -103,7 +103,7 @@ final class OfferedExperts {
 
     /** Copies an expert with its margins, from memory if it can. It blocks. @throws IOException if it is not here */
     Packed pack(Held known, ExpertId id, int bytes) throws IOException {
-        RangeProof.Blocks blocks = (first, count, into) -> store.read(root, first, count, into);
+        RangeProof.Blocks blocks = (first, count, into) -> store.pieces().read(root, first, count, into);
         PooledBuffer lease = PooledBuffer.of(bytes);
         try {
             ByteBuffer into = lease.bytes();

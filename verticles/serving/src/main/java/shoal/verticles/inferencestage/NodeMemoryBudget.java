@@ -1,5 +1,7 @@
 package shoal.verticles.inferencestage;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -181,7 +183,7 @@ public final class NodeMemoryBudget {
                             affordable,
                             0,
                             Math.min(
-                                    MemoryAccount.AGENT_CONTEXT,
+                                    ContextLengths.AGENT,
                                     Math.min(
                                             maxContext,
                                             Architectures.config(header).contextLength()))));

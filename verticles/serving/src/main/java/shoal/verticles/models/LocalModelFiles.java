@@ -271,7 +271,7 @@ final class LocalModelFiles {
         var hashed = new ArrayList<Metainfo>();
         var paths = new ArrayList<String>();
         for (int part = 0; part < parts.size(); part++) {
-            hashed.add(store.adopt(places.get(part), progress).metainfo());
+            hashed.add(store.adoption().adopt(places.get(part), progress).metainfo());
             paths.add(parts.get(part).toRealPath().toString());
         }
         Metainfo whole = parts.size() == 1
@@ -415,7 +415,7 @@ final class LocalModelFiles {
      * @param begunBytes what the pull has written there before
      */
     synchronized long roomAt(Path place, long begunBytes) throws IOException {
-        return begunBytes + store.roomIn(existing(place), begunBytes + bytes(written(claims())));
+        return begunBytes + store.quota().roomIn(existing(place), begunBytes + bytes(written(claims())));
     }
 
     /** Has KV caches give way to what a pull will write to a place, until {@link #release}. */

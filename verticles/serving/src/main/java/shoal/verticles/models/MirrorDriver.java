@@ -121,7 +121,7 @@ final class MirrorDriver {
     private boolean drop(ModelFiles files, List<FileEntry> surplus) throws IOException {
         boolean hadIt = host.store().ownBytes(files.root()) > 0;
         for (FileEntry file : surplus) {
-            if (keeper.isCopying(files.root()) || !host.store().evict(file.piecesRoot())) {
+            if (keeper.isCopying(files.root()) || !host.store().quota().evict(file.piecesRoot())) {
                 return false;
             }
         }

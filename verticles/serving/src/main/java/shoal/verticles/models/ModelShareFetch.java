@@ -233,7 +233,7 @@ final class ModelShareFetch {
 
     /** Checks a piece, stores it, and offers it to the members. */
     static void write(ModelsContext host, Hash256 root, int piece, byte[] bytes) throws IOException {
-        if (!host.store().write(root, piece, ByteBuffer.wrap(bytes))) {
+        if (!host.store().pieces().write(root, piece, ByteBuffer.wrap(bytes))) {
             throw new IOException(
                     "piece " + piece + " has another hash than when the model was pulled. Check the proxy or mirror.");
         }

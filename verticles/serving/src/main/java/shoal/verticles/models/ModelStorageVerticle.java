@@ -93,7 +93,7 @@ public final class ModelStorageVerticle extends VerticleBase {
                 })
                 .compose(_ -> vertx.executeBlocking(
                         Executors.callable(
-                                () -> host.store().guardWith(new LastCopyGuard(host, disks, shared, intent))),
+                                () -> host.store().quota().guardWith(new LastCopyGuard(host, disks, shared, intent))),
                         false))
                 .compose(_ -> vertx.executeBlocking(Executors.callable(() -> pulls.resume(deliveries)), false))
                 .onSuccess(_ -> listen());

@@ -66,7 +66,7 @@ final class KvFileExchange {
             return Future.failedFuture(MOST_LOANS + " prefixes are lent already");
         }
         return workers.executeBlocking(() -> shelf.cut(kind, pages, layers, from, owner), false)
-                .compose(cut -> workers.executeBlocking(() -> store.adopt(cut.path()), false)
+                .compose(cut -> workers.executeBlocking(() -> store.adoption().adopt(cut.path()), false)
                         .onFailure(_ -> discard(cut))
                         .map(file -> offer(cut, file)));
     }

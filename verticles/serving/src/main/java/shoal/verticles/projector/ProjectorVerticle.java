@@ -120,7 +120,7 @@ public final class ProjectorVerticle extends VerticleBase {
             return AuxiliaryFileFetch.whole(bus, file);
         }
         return vertx.executeBlocking(() -> {
-            store.scan(
+            store.adoption().scan(
                     store.shardsDirectory(),
                     (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
             return store.find(file.piecesRoot())

@@ -420,7 +420,7 @@ public final class ShardLoaderVerticle extends VerticleBase {
 
     private @Nullable StoredFile onDisk(Command.LoadShard command, String name) throws IOException {
         Hash256 hash = command.infoHash();
-        store.scan(
+        store.adoption().scan(
                 store.shardsDirectory(),
                 (path, failure) -> LOG.warn("{} is passed over: {}", path, failure.getMessage()));
         for (StoredFile file : store.list()) {

@@ -194,7 +194,7 @@ final class KvDiskCacheTest {
 
     @Test
     void theDefaultQuotaHoldsAFullContextAndATenthOfTheDisk() throws IOException {
-        models.limit(25 * size);
+        models.quota().limit(25 * size);
         talk(1, 8);
         talk(2, 2);
         assertEquals(8, turns(1));
@@ -215,19 +215,19 @@ final class KvDiskCacheTest {
     void cachesCountInTheDiskLimitAndItsReserve() throws IOException {
         long free = directory.toFile().getUsableSpace();
         assertTrue(models.caches().limitBytes() < free - StoreFileMover.reserveBytes(directory) / 2);
-        models.limit(3 * size);
+        models.quota().limit(3 * size);
         assertTrue(
                 assertThrows(IOException.class, () -> talk(1, 4)).getMessage().endsWith("shoal config set disk"));
         assertEquals(3, turns(1));
-        models.limit(2 * size);
+        models.quota().limit(2 * size);
         assertEquals(2, turns(1));
     }
 
     @Test
     void cachesGiveWayToFetchedAndPulledModels() throws IOException {
-        models.limit(4 * size);
+        models.quota().limit(4 * size);
         talk(1, 4);
-        assertEquals(4 * size, models.roomIn(directory, 0));
+        assertEquals(4 * size, models.quota().roomIn(directory, 0));
         Metainfo fetched = metainfo("other.bin");
         models.hold(fetched.piecesRoot(), "test");
         models.begin(fetched);
@@ -324,7 +324,7 @@ final class KvDiskCacheTest {
         assertEquals(folder(), models.begin(loan).path().getParent());
         assertEquals("rwx------", PosixFilePermissions.toString(Files.getPosixFilePermissions(folder())));
         for (int piece = 0; piece < loan.pieces().count(); piece++) {
-            models.write(
+            models.pieces().write(
                     loan.piecesRoot(), piece, ByteBuffer.allocate(loan.pieces().sizeOf(piece)));
         }
         assertEquals(folder(), models.settle(loan.piecesRoot()).path().getParent());

@@ -120,7 +120,7 @@ final class HeldFile implements SharedFile {
         int blockCount = Math.ceilDiv(skipped + size, Pieces.BLOCK_SIZE);
         int whole = (int) metainfo.pieces().sizeOfBlocks(firstBlock, blockCount);
         ByteBuffer blocks = whole == size ? target.slice(0, size) : ByteBuffer.allocate(whole);
-        files.store.read(metainfo.piecesRoot(), firstBlock, blockCount, blocks);
+        files.store.pieces().read(metainfo.piecesRoot(), firstBlock, blockCount, blocks);
         if (whole != size) {
             target.put(0, blocks, skipped, size);
         }

@@ -180,7 +180,7 @@ final class LinkOpening {
             throws IOException {
         Path place = folder == null ? null : folder.resolve(file.name());
         if (place != null && file.root() != null) {
-            store.adoptIfThere(place, file.root());
+            store.adoption().adoptIfThere(place, file.root());
         }
         Optional<StoredFile> here = expected == null ? Optional.empty() : stored(expected, file.name());
         if (here.isPresent()) {

@@ -187,7 +187,7 @@ public final class CopyRoutes {
     private Path intact(FileEntry file, ByteRange range) throws IOException {
         long first = range.offset() / Pieces.BLOCK_SIZE;
         Objects.requireNonNull(store)
-                .read(file.piecesRoot(), first, (int) (Math.ceilDiv(range.end(), Pieces.BLOCK_SIZE) - first));
+                .pieces().read(file.piecesRoot(), first, (int) (Math.ceilDiv(range.end(), Pieces.BLOCK_SIZE) - first));
         return stored(file).path();
     }
 

@@ -272,9 +272,9 @@ public final class FetchCommand implements Callable<Integer> {
             Target target = link != null ? target(link) : target(peer, origins);
             // The file may be there already, and then no peer is asked.
             if (target != null && target.name != null && link != null) {
-                peer.store.adoptIfSame(out.resolve(target.name), new InfoHash(target.hash));
+                peer.store.adoption().adoptIfSame(out.resolve(target.name), new InfoHash(target.hash));
             } else if (target != null && target.name != null) {
-                peer.store.adoptIfThere(out.resolve(target.name), target.hash);
+                peer.store.adoption().adoptIfThere(out.resolve(target.name), target.hash);
             }
             peer.bus.listen(
                     BusAddresses.FETCH_PROGRESS,
@@ -600,7 +600,7 @@ public final class FetchCommand implements Callable<Integer> {
         Path target = out.resolve(ours ? String.valueOf(fetched.getFileName()) : name);
         if (Files.exists(target)
                 && Files.size(target) == file.metainfo().length()
-                && peer.store.adopt(target).piecesRoot().equals(file.piecesRoot())) {
+                && peer.store.adoption().adopt(target).piecesRoot().equals(file.piecesRoot())) {
             if (ours) { // The file has appeared there meanwhile.
                 Files.delete(fetched);
             }

@@ -41,7 +41,7 @@ public final class RehearseCommand implements Callable<Integer> {
             }
             try (CommandPeer peer = CommandPeer.open(
                     environment, directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-                StoredFile seeded = peer.store.adopt(file);
+                StoredFile seeded = peer.store.adoption().adopt(file);
                 BlockingWait.await(
                         peer.deploy(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
                 return new CommandLine(FetchCommand.class, new CommandFactory(environment))

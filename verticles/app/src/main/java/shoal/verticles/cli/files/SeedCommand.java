@@ -188,7 +188,7 @@ public final class SeedCommand implements Callable<Integer> {
         for (Path file : files) {
             try (var display = new ProgressDisplay(environment)) {
                 display.show("hashing " + file);
-                seeded.add(peer.store.adopt(file));
+                seeded.add(peer.store.adoption().adopt(file));
             }
         }
         peer.store.keepOnly(seeded); // The store may remember files of earlier runs, which must not be seeded.

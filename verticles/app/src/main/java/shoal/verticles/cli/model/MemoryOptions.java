@@ -1,5 +1,7 @@
 package shoal.verticles.cli.model;
 
+import shoal.codec.base.ContextLengths;
+
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -13,7 +15,6 @@ import shoal.codec.draft.SiblingSize;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.expert.ExpertSlots;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.SnapshotPlan;
 import shoal.verticles.config.Amounts;
 import shoal.verticles.config.ProfileException;
@@ -56,7 +57,7 @@ public final class MemoryOptions {
             return 0;
         } else if (asked == 0) {
             // The system and other programs keep a quarter of a machine that was not told how much to give.
-            long spare = spareBytes(header, Math.max(positions, MemoryAccount.USUAL_CONTEXT), cache)
+            long spare = spareBytes(header, Math.max(positions, ContextLengths.USUAL), cache)
                     - (maxMemory == null ? limitBytes() / 4 : 0);
             limit = Math.max(ExpertSlots.leastBytes(experts), experts.totalBytes() + spare);
         }

@@ -108,7 +108,7 @@ final class ModelArrivalTest {
             for (int piece = withheld.nextClearBit(0);
                     piece < pieces.count();
                     piece = withheld.nextClearBit(piece + 1)) {
-                peer.store.write(
+                peer.store.pieces().write(
                         metainfo.piecesRoot(),
                         piece,
                         ByteBuffer.wrap(bytes, (int) pieces.offsetOf(piece), pieces.sizeOf(piece))

@@ -92,7 +92,7 @@ class SwarmCommandsTest {
                 new Endpoint("127.0.0.1", 0),
                 null,
                 List.of(settings));
-        peer.store.adopt(file);
+        peer.store.adoption().adopt(file);
         BlockingWait.await(
                 peer.vertx.deployVerticle(new PieceServerVerticle(peer.endpoint, peer.store, peer.bus, peer.profile)));
         return peer;
@@ -280,7 +280,7 @@ class SwarmCommandsTest {
     void aSeededFileThatChangesIsSeededUnderItsNewHashAndADeletedOneNoMore() throws Exception {
         try (CommandPeer peer = CommandPeer.open(
                 Environment.ofProcess(), directory.resolve("seeder"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-            peer.store.adopt(file);
+            peer.store.adoption().adopt(file);
             var told = new LinkedBlockingQueue<Object>();
             peer.bus.listen(BusAddresses.FILE_SEEDED, told::add);
             peer.bus.listen(BusAddresses.WITHDRAW, told::add);
@@ -548,7 +548,7 @@ class SwarmCommandsTest {
             BlockingWait.await(rendezvous.vertx.deployVerticle(
                     new PushVerticle(rendezvous.endpoint, rendezvous.store, rendezvous.bus, rendezvous.profile)));
             rendezvous.store.begin(metainfo); // an earlier push, of model.gguf, has left a piece
-            rendezvous.store.write(metainfo.piecesRoot(), 2, java.nio.ByteBuffer.wrap(bytes, 2 * 65_536, 65_536));
+            rendezvous.store.pieces().write(metainfo.piecesRoot(), 2, java.nio.ByteBuffer.wrap(bytes, 2 * 65_536, 65_536));
             String to = rendezvous.endpoint.bound().toString();
             String[] push = {"push", "--to", to, "--identity", key.toString(), "--json", ""};
             push[push.length - 1] = two.toString();
@@ -597,7 +597,7 @@ class SwarmCommandsTest {
                     Environment.ofProcess(),
                     Files.copy(shard, directory.resolve("shard-3.gguf")))); // an earlier push has left three pieces
             for (int piece = 2; piece < 5; piece++) {
-                rendezvous.store.write(
+                rendezvous.store.pieces().write(
                         metainfo.piecesRoot(), piece, java.nio.ByteBuffer.wrap(bytes, piece * 65_536, 65_536));
             }
             String to = rendezvous.endpoint.bound().toString();
@@ -656,7 +656,7 @@ class SwarmCommandsTest {
         try (CommandPeer seeder = seeder()) {
             Path shard = seeder.store.shardsDirectory().resolve("shard-0.gguf");
             Files.write(shard, Arrays.copyOf(bytes, 100_000));
-            Metainfo own = seeder.store.adopt(shard).metainfo();
+            Metainfo own = seeder.store.adoption().adopt(shard).metainfo();
             seeder.store.hold(own.piecesRoot(), "layers 0-3");
             JsonNode list = run("ls", "--store", root.toString(), "--json");
             assertEquals(100_000, list.path("bytes").asInt());
@@ -702,7 +702,7 @@ class SwarmCommandsTest {
         Files.copy(file, joined);
         try (ModelFileStore store =
                 ModelFileStore.open(directory.resolve("join/node"), joined.resolveSibling("."), BlockHasher.plain())) {
-            store.scan(store.shardsDirectory(), (path, failure) -> fail(path + ": " + failure));
+            store.adoption().scan(store.shardsDirectory(), (path, failure) -> fail(path + ": " + failure));
         }
         out.reset();
         assertEquals(0, Main.run(Environment.ofProcess(), new String[] {"ls", "--store", directory.toString()}));

@@ -136,7 +136,7 @@ class TransferCommandsTest {
         Files.write(elsewhere.resolve("another name.gguf"), bytes);
         try (CommandPeer seeder = CommandPeer.open(
                 Environment.ofProcess(), directory.resolve("store"), new Endpoint("127.0.0.1", 0), null, List.of())) {
-            Metainfo metainfo = seeder.store.adopt(file).metainfo();
+            Metainfo metainfo = seeder.store.adoption().adopt(file).metainfo();
             BlockingWait.await(seeder.vertx.deployVerticle(
                     new PieceServerVerticle(seeder.endpoint, seeder.store, seeder.bus, seeder.profile)));
             String address = seeder.endpoint.bound().toString();

@@ -1,5 +1,7 @@
 package shoal.verticles.cli.machine;
 
+import shoal.codec.base.ContextLengths;
+
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -18,7 +20,6 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.pipeline.CutCosts;
-import shoal.codec.pipeline.MemoryAccount;
 import shoal.codec.pipeline.Offloading;
 import shoal.verticles.agents.CodingAgent;
 import shoal.verticles.config.Profile;
@@ -65,7 +66,7 @@ class ForecastTest {
                 layers.stream()
                         .map(layer -> new LayerWeights.Part(layer, GB, GB))
                         .toList(),
-                CutCosts.even(layers, positionBytes, MemoryAccount.USUAL_CONTEXT),
+                CutCosts.even(layers, positionBytes, ContextLengths.USUAL),
                 false,
                 readGigabytes * GB,
                 GgmlType.Q4_K);
