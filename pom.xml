@@ -38,7 +38,10 @@
   <modules>
     <module>codec</module>
     <module>native-bridge</module>
-    <!-- These three are children of this pom, so that their users get nothing of the verticles' one. -->
+    <!-- These are children of this pom, so that the library's users get nothing of the verticles' one. -->
+    <module>verticles/core</module>
+    <module>verticles/testkit</module>
+    <module>verticles/engine</module>
     <module>verticles/library</module>
     <module>verticles/langchain4j</module>
     <module>verticles/spring-ai</module>
@@ -192,6 +195,33 @@
       <dependency>
         <groupId>io.github.shoal-llm</groupId>
         <artifactId>shoal-native-bridge</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-native-bridge</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-core</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-core</artifactId>
+        <version>${project.version}</version>
+        <type>test-jar</type>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-testkit</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.github.shoal-llm</groupId>
+        <artifactId>shoal-engine</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -570,15 +600,12 @@
             </environmentVariables>
           </configuration>
         </plugin>
-        <!-- Plants bugs in codec's machines, one at a time, and runs the quick tests on each: shoal test with the flag "mutants". -->
+        <!-- Plants bugs in core's state machines, one at a time, and runs the quick tests on each: shoal test with the flag "mutants". -->
         <plugin>
           <groupId>org.pitest</groupId>
           <artifactId>pitest-maven</artifactId>
           <version>${pitest.version}</version>
           <configuration>
-            <excludedClasses>
-              <param>shoal.codec.serving.world.*</param>
-            </excludedClasses>
             <excludedGroups>deep</excludedGroups>
             <parseSurefireConfig>false</parseSurefireConfig>
             <parseSurefireArgLine>false</parseSurefireArgLine>
@@ -607,7 +634,7 @@
             <!-- For MutantSample. -->
             <dependency>
               <groupId>${project.groupId}</groupId>
-              <artifactId>shoal-codec</artifactId>
+              <artifactId>shoal-core</artifactId>
               <version>${project.version}</version>
               <type>test-jar</type>
             </dependency>

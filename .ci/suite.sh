@@ -9,7 +9,7 @@ cd "${home:?}" || exit
 . .ci/trials.sh
 
 # These need the optimising compiler and have no peer to wait for.
-compute_tests='^shoal/(codec|bridge|bench)/'
+compute_tests='^shoal/(codec|bridge|core|engine|testkit/(sim|cluster|dht|swarm)|bench)/'
 # This one counts what is allocated under the compiler's usual thresholds.
 allocation_tests='/StageAllocationTest$'
 # The other unit tests often wait for a peer, so they get two lanes. These modules have about half of their time.
@@ -17,7 +17,7 @@ network_modules='/(peers|files|torrents)/src/'
 # Whole machines mostly wait for each other's timeouts, so their stories get a lane of their own.
 stories='StoryTest$'
 # These download nothing, so they can run beside the other end-to-end tests, in a network of their own.
-offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|EarlierVersionIT|EarlierMachinesIT)$'
+offline_tests='/(NatIT|SlowLinkIT|ServingCommandIT|GroupBenchIT|HomeCommandIT|RecentFamiliesIT|JoinIT|SurroundingsIT|FailoverIT|DemoIT|RecoveryIT|SelfHealingIT|GuestsIT|WakeIT|SwarmIT|GroupsIT|ApiIT|StandbyIT|SeveralModelsIT|StartIT|KilledTransferIT|UpgradeIT|EarlierMachinesIT)$'
 # The machines of these divide their work by measured speeds, so they run after all other lanes.
 lone_tests='/ParallelPrefillIT$'
 # At its usual thresholds C2 takes a third of the compute lane's time. The vector code keeps those, since it must be tested as C2 compiles it.
@@ -34,7 +34,7 @@ usage() {
     --list                    names the groups, and runs none
 ./shoal test --full           all three sizes, with the fixed seeds
 ./shoal test --exhaustive     the same, with new seeds in the deep groups
-./shoal test --mutants [--sample[=SEED]] [NAME…]   plants bugs in codec
+./shoal test --mutants [--sample[=SEED]] [NAME…]   plants bugs in core
 ./shoal test --family NAME    compares an architecture with llama.cpp
 ./shoal test --smollm3        thinking and tool calls with a model of 3B
 END

@@ -1,8 +1,8 @@
 # The trials of ./shoal test that belong to no suite: each takes hours, or records results. .ci/suite.sh sources this file.
 # shellcheck shell=bash
 
-run_mutants() { # [--sample[=SEED]] [NAME…]: packages of codec, such as residency, or classes, such as serving.Engine
-  local name targets='' tests=shoal.codec.serving.world.ClusterSimTest sample=() seed
+run_mutants() { # [--sample[=SEED]] [NAME…]: packages of core, such as placement, or classes, such as serving.Engine
+  local name targets='' tests=shoal.testkit.cluster.ClusterSimTest sample=() seed
   need_maven
   cd "${home:?}" || exit
   if [[ ${1:-} =~ ^--sample(=([0-9]+))?$ ]]; then # All mutants take hours.
@@ -13,13 +13,13 @@ run_mutants() { # [--sample[=SEED]] [NAME…]: packages of codec, such as reside
   fi
   [ $# -gt 0 ] || set -- serving pipeline residency member models
   for name in "$@"; do
-    [ -e "codec/src/main/java/shoal/codec/${name//.//}" ] || [ -f "codec/src/main/java/shoal/codec/${name//.//}.java" ] ||
-      fail "codec has no package or class '$name'. Name one as in residency or serving.Engine."
-    targets+=",shoal.codec.$name,shoal.codec.$name.*,shoal.codec.$name\$*"
-    tests+=",shoal.codec.${name%%.*}.*Test"
+    [ -e "verticles/core/src/main/java/shoal/core/${name//.//}" ] || [ -f "verticles/core/src/main/java/shoal/core/${name//.//}.java" ] ||
+      fail "core has no package or class '$name'. Name one as in placement or serving.Engine."
+    targets+=",shoal.core.$name,shoal.core.$name.*,shoal.core.$name\$*"
+    tests+=",shoal.core.${name%%.*}.*Test"
   done
-  echo "The report will be codec/target/pit-reports/index.html."
-  mvn -B -ntp -pl codec -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
+  echo "The report will be verticles/core/target/pit-reports/index.html."
+  mvn -B -ntp -pl verticles/core -am -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
     ${sample[@]+"${sample[@]}"} test-compile pitest:mutationCoverage
 }
 
@@ -40,10 +40,10 @@ run_family() { # FAMILY: records llama.cpp's results on the family's tiny random
       { rm -rf "$scratch"; fail "could not install llama.cpp's libraries and the package gguf, which needs npm and pip."; }
     mv "$scratch" "$oracle"
   fi
-  PYTHONPATH=$oracle/python python3 -B native-bridge/src/test/resources/families/record.py "$1" "$oracle" "$shared/lab" || exit
-  mvn -B -ntp -q -pl native-bridge -am test -Dsurefire.failIfNoSpecifiedTests=false "-Dshoal.family=$1" \
+  PYTHONPATH=$oracle/python python3 -B verticles/engine/src/test/resources/families/record.py "$1" "$oracle" "$shared/lab" || exit
+  mvn -B -ntp -q -pl verticles/engine -am test -Dsurefire.failIfNoSpecifiedTests=false "-Dshoal.family=$1" \
     "-Dtest=$([ "$1" = gemma4-assistant ] && echo GemmaAssistantTest || echo HybridFamiliesTest,GgmlModelsTest)" &&
-    echo "$1 agrees with llama.cpp. Commit native-bridge/src/test/resources/families/$1.json."
+    echo "$1 agrees with llama.cpp. Commit verticles/engine/src/test/resources/families/$1.json."
 }
 
 run_smollm3() { # a trained model that thinks and calls tools, and is too slow for the suite

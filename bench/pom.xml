@@ -30,6 +30,10 @@
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-testkit</artifactId>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
@@ -71,17 +75,11 @@
                   <include>org.openjdk.jmh:jmh-core</include>
                   <include>net.sf.jopt-simple:jopt-simple</include>
                   <include>org.apache.commons:commons-math3</include>
-                  <include>io.github.shoal-llm:shoal-peers</include>
+                  <include>io.github.shoal-llm:shoal-testkit</include>
                   <include>io.github.shoal-llm:shoal-app</include>
                 </includes>
               </artifactSet>
               <filters>
-                <filter>
-                  <artifact>io.github.shoal-llm:shoal-peers</artifact>
-                  <includes>
-                    <include>shoal/verticles/lab/**</include>
-                  </includes>
-                </filter>
                 <filter>
                   <artifact>io.github.shoal-llm:shoal-app</artifact>
                   <includes>

@@ -10,7 +10,7 @@
   </parent>
   <artifactId>shoal-codec</artifactId>
   <name>Shoal codec</name>
-  <description>Formats, messages and state machines: pure logic, no I/O</description>
+  <description>Formats: GGUF, torrents, frames, tokenizers, chat templates and grammars</description>
   <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <properties>
     <shoal.test.forks>2</shoal.test.forks>
@@ -21,8 +21,8 @@
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.pitest</groupId>
-      <artifactId>pitest-entry</artifactId>
+      <groupId>com.networknt</groupId>
+      <artifactId>json-schema-validator</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -38,7 +38,7 @@
           </archive>
         </configuration>
         <executions>
-          <!-- The fuzzer's seeds are the samples of these tests. -->
+          <!-- The modules above use these tests' helpers, and the fuzzer their samples. -->
           <execution>
             <id>test-fixtures</id>
             <goals>

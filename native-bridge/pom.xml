@@ -10,7 +10,7 @@
   </parent>
   <artifactId>shoal-native-bridge</artifactId>
   <name>Shoal native bridge</name>
-  <description>Kernels and models: mapped bytes in, tokens out</description>
+  <description>Kernels for CPUs and GPUs, and the Panama bridge to them</description>
   <!-- The licence, Apache-2.0, is inherited from the parent. -->
   <properties>
     <shoal.test.forks>2</shoal.test.forks>
@@ -25,8 +25,9 @@
       <artifactId>jackson-databind</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.networknt</groupId>
-      <artifactId>json-schema-validator</artifactId>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-codec</artifactId>
+      <type>test-jar</type>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -89,6 +90,22 @@
             </manifestEntries>
           </archive>
         </configuration>
+        <executions>
+          <!-- The engine's tests use the same devices and stand-ins. -->
+          <execution>
+            <id>test-fixtures</id>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+            <configuration>
+              <skip>false</skip>
+              <includes>
+                <include>shoal/**</include>
+                <include>cuda/**</include>
+              </includes>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

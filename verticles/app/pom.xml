@@ -112,6 +112,12 @@
       <artifactId>core</artifactId>
       <scope>test</scope>
     </dependency>
+    <!-- For the testbed, which is not in shoal.jar either. -->
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-testkit</artifactId>
+      <scope>provided</scope>
+    </dependency>
   </dependencies>
   <build>
     <resources>
@@ -217,8 +223,7 @@
                     <exclude>META-INF/*.DSA</exclude>
                     <exclude>META-INF/*.RSA</exclude>
                     <exclude>**/module-info.class</exclude>
-                    <!-- These are for tests, and in bench.jar. -->
-                    <exclude>shoal/verticles/lab/**</exclude>
+                    <!-- It is for tests, and in bench.jar. -->
                     <exclude>shoal/verticles/testbed/**</exclude>
                   </excludes>
                 </filter>

@@ -35,5 +35,10 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>

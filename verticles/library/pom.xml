@@ -20,7 +20,7 @@
   <dependencies>
     <dependency>
       <groupId>io.github.shoal-llm</groupId>
-      <artifactId>shoal-native-bridge</artifactId>
+      <artifactId>shoal-engine</artifactId>
     </dependency>
     <dependency>
       <groupId>tools.jackson.core</groupId>

@@ -15,7 +15,7 @@
   <dependencies>
     <dependency>
       <groupId>io.github.shoal-llm</groupId>
-      <artifactId>shoal-native-bridge</artifactId>
+      <artifactId>shoal-engine</artifactId>
     </dependency>
     <dependency>
       <groupId>io.vertx</groupId>
@@ -122,6 +122,11 @@
     <dependency>
       <groupId>io.vertx</groupId>
       <artifactId>vertx-junit5</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-testkit</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -69,6 +69,17 @@
       <artifactId>jazzer-api</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.github.shoal-llm</groupId>
+      <artifactId>shoal-core</artifactId>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <!-- WebRTC's natives take 6 to 9 MB each, so the jar gets only those of the platform that builds it. -->
   <profiles>

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.codec.dht.TrespasserManager;
+import shoal.core.dht.TrespasserManager;
 
 /**
  * The walls of the house: which package may use which, and who alone may use a library. A new package, or a new arrow between
@@ -44,6 +44,9 @@ class HouseTest {
     private static final List<String> MODULES = List.of(
             "codec",
             "native-bridge",
+"verticles/core",
+"verticles/testkit",
+"verticles/engine",
             "verticles/library",
             "verticles/langchain4j",
             "verticles/spring-ai",
@@ -56,6 +59,9 @@ class HouseTest {
             "verticles/machine",
             "verticles/app",
             "bench");
+
+    /** The packages that simulations run. Chat templates are apart, since they ask for the date and make ids of calls. */
+    private static final String PURE = "shoal\\.(codec(?!\\.text)|core|testkit(?!\\.lab))\\..*";
 
     /** Package (without {@code shoal.}) → packages it may use beside its own, in the order of packages.txt. */
     private static final Map<String, List<String>> ARROWS = readArrows();
@@ -116,7 +122,7 @@ class HouseTest {
                         "bench"),
                 never(
                         "commands see only the machine's start, client, settings and service",
-                        "shoal\\.(verticles\\.cli(\\..*)?|codec\\..*)",
+                        "shoal\\.(verticles\\.cli(\\..*)?|(codec|core)\\..*)",
                         name -> name.matches("shoal\\.verticles\\.(machine|launcher)\\.[A-Z].*")
                                 && !STARTS.contains(name.replaceAll(".*\\.|\\$.*", ""))),
                 alone("Bouncy Castle", under("org.bouncycastle"), "verticles.identity"),
@@ -172,8 +178,9 @@ class HouseTest {
                         "Jackson",
                         under("tools.jackson"),
                         "codec.command",
-                        "bridge.convert",
-                        "bridge.model.text",
+                        "engine.convert",
+                        "codec.text",
+"testkit.lab",
                         "library",
                         "langchain4j",
                         "verticles",
@@ -188,29 +195,29 @@ class HouseTest {
                 alone("Vert.x", under("io.vertx"), "verticles", "bench"),
                 alone("a logger", under("org.slf4j"), "verticles", "bench"),
                 alone("JMH", under("org.openjdk.jmh"), "bench"),
-                codecNever(
+                pureNever(
                         "threads",
                         under("java.util.concurrent")
                                 .or(
                                         Set.of("java.lang.Thread", "java.util.Timer", "java.lang.ProcessBuilder")
                                                 ::contains)),
-                codecNever(
+                pureNever(
                         "files",
                         under("java.nio.file")
                                 .or(under("java.nio.channels"))
                                 .or(name -> name.matches("java\\.io\\.(.*File.*|Reader|Writer|PrintStream|Console)"))),
-                codecNever(
+                pureNever(
                         "sockets",
                         name -> name.startsWith("java.net.")
                                 && !Set.of("java.net.URI", "java.net.URLEncoder", "java.net.URLDecoder")
                                         .contains(name)),
-                codecNever(
+                pureNever(
                         "libraries",
                         name -> !name.matches("(java|shoal|org\\.jspecify|tools\\.jackson)\\..*")
                                 && name.contains(".")),
-                codecNever("loggers", name -> name.startsWith("java.util.logging") || name.contains("System$Logger")),
+                pureNever("loggers", name -> name.startsWith("java.util.logging") || name.contains("System$Logger")),
                 new Rule(
-                        "codec asks no clock and no chance of its own",
+                        "formats and decisions ask no clock and no chance of their own",
                         classes -> calls(
                                 classes,
                                 call -> call.matches("java\\.lang\\.System\\.(nanoTime|currentTimeMillis|getenv|exit)")
@@ -372,13 +379,13 @@ class HouseTest {
                         .toList());
     }
 
-    private static Rule codecNever(String what, Predicate<String> forbidden) {
-        return never("codec has no " + what, "shoal\\.codec\\..*", forbidden);
+    private static Rule pureNever(String what, Predicate<String> forbidden) {
+        return never("formats and decisions have no " + what, PURE, forbidden);
     }
 
     /** The library's users choose their own frameworks and logging, and they get the codec with it. */
     private static Rule libraryNever(String what, Predicate<String> forbidden) {
-        return never("the library has no " + what, "shoal\\.(library|codec\\..*)", forbidden);
+        return never("the library has no " + what, "shoal\\.(library|(codec|core)\\..*)", forbidden);
     }
 
     private static Rule never(String name, String packages, Predicate<String> forbidden) {
@@ -429,9 +436,9 @@ class HouseTest {
                 "shoal\\..*\\.QuicEndpoint\\$Settings\\.<init>\\((?!.*LocalSecret).*"));
         Pattern exempt = Pattern.compile(String.join(
                 "|",
-                "(bench|verticles\\.(environment|testbed))\\..*",
+                "(bench|testkit\\.lab|verticles\\.(environment|testbed))\\..*",
                 "verticles\\.(cli\\.(Main|Relaunch|WindowsChild)|document\\.ReaderMain)",
-                "bridge\\.(library|gpu|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.(device\\.KernelCache|ggml\\.GgmlFiles)",
+                "engine\\.gpu\\..*|bridge\\.(library|kernel\\.(cuda|opencl))\\..*|bridge\\.kernel\\.(device\\.KernelCache|ggml\\.GgmlFiles)",
                 // These have the defaults for tests and benches that make no environment.
                 "verticles\\..*\\.(LocalSecret|QuicEndpoint\\$Settings|ConsoleLog\\$StandardError)"));
         return classes.stream()
@@ -445,7 +452,7 @@ class HouseTest {
 
     private static List<String> calls(JavaClasses classes, Predicate<String> forbidden) {
         return classes.stream()
-                .filter(each -> each.getPackageName().startsWith("shoal.codec."))
+                .filter(each -> each.getPackageName().matches(PURE))
                 .flatMap(each -> each.getCodeUnitAccessesFromSelf().stream())
                 .filter(call -> forbidden.test(
                         call.getTargetOwner().getName() + "." + call.getTarget().getName()))

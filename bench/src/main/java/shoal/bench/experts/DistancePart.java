@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import shoal.bench.report.Report;
-import shoal.bridge.expert.DiskExperts;
+import shoal.engine.expert.DiskExperts;
 import shoal.codec.expert.ExpertId;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.UdpPath;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 
 /** What one layer of one token costs when all its experts are missing: from the own disk, moved from a holder, or computed there. */
 final class DistancePart implements Part {

@@ -10,7 +10,7 @@ import java.util.function.UnaryOperator;
 import shoal.bench.race.LlamaBench;
 import shoal.bench.report.Report;
 import shoal.bridge.kernel.KernelSettings;
-import shoal.bridge.model.ModelFile;
+import shoal.engine.model.ModelFile;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.verticles.cli.Relaunch;
 

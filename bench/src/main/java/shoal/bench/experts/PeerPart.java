@@ -3,7 +3,7 @@ package shoal.bench.experts;
 import java.util.List;
 import shoal.bench.report.Report;
 import shoal.codec.expert.ExpertId;
-import shoal.codec.holders.Source;
+import shoal.core.holders.Source;
 
 /** How long one expert takes from another process until it is verified here. */
 final class PeerPart implements Part {

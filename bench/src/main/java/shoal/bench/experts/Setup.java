@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.bench.race.RandomModels;
-import shoal.bridge.make.FileType;
+import shoal.engine.make.FileType;
 
 /**
  * What all parts share.

@@ -4,12 +4,12 @@ import java.lang.foreign.MemorySegment;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.expert.PagedModel;
+import shoal.engine.expert.PagedModel;
 import shoal.bridge.kernel.ExpertPaging;
 import shoal.bridge.kernel.LateExperts;
 import shoal.bridge.kernel.PagedWeights;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.TensorSource;
+import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 

@@ -14,7 +14,7 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.device.DeviceKernels;
-import shoal.bridge.make.FileType;
+import shoal.engine.make.FileType;
 
 /** Whole models of random weights on a device, beside what its memory, its bus and its maker's library allow. */
 @Command(

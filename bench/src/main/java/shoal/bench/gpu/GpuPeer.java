@@ -7,9 +7,9 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomModel;
-import shoal.bridge.make.Recipe;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
 
 /** llama.cpp's llama-bench on the same device, with a file of the same measures. */
 final class GpuPeer {

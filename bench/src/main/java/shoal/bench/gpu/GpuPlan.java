@@ -3,7 +3,7 @@ package shoal.bench.gpu;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.make.FileType;
+import shoal.engine.make.FileType;
 
 /**
  * What is measured on a device.

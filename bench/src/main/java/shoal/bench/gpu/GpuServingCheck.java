@@ -13,13 +13,13 @@ import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.bridge.kernel.TopLogits;
 import shoal.bridge.kernel.device.DeviceKernels;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomSource;
-import shoal.bridge.make.Recipe;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomSource;
+import shoal.engine.make.Recipe;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 
 /** What serving asks of a device, to the last bit: long contexts however they are cut, picked logits, and copied keys and values. */

@@ -10,7 +10,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 
 /** Connects each dialling home with each accepting one, and has both routers forget their mappings. */
 final class Paths {

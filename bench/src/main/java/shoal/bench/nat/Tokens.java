@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import shoal.verticles.cli.Main;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 
 /** Runs {@code shoal up} in one home and {@code shoal join} in another, with the bundled model, and asks at the joiner's API. */
 final class Tokens {

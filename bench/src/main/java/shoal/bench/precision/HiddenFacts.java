@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
-import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.text.Tokenizer;
 
 /** A text with made-up facts spread over its first part, and the questions that ask for them. */
 record HiddenFacts(List<Integer> tokens, List<Question> questions) {

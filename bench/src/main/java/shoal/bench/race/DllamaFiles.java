@@ -9,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import shoal.bridge.make.RandomBlocks;
+import shoal.engine.make.RandomBlocks;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;

@@ -16,12 +16,12 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.CacheSetting;
-import shoal.bridge.model.ModelFile;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.model.Batch;
+import shoal.engine.model.CacheSetting;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 
 /**

@@ -13,7 +13,7 @@ import java.util.StringJoiner;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
 import shoal.bench.report.Spread;
-import shoal.bridge.model.CacheSetting;
+import shoal.engine.model.CacheSetting;
 
 /** Lets Shoal and its peers take turns on one model after another, and writes rows, ratios and their ranges to a report. */
 final class EngineRace {

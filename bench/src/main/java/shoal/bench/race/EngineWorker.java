@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
 import shoal.bench.report.ProcessMemory;
-import shoal.bridge.model.CacheSetting;
+import shoal.engine.model.CacheSetting;
 
 /**
  * Shoal's side of the race in a process of its own: opens a model, then measures what it is told on standard input, one line each:

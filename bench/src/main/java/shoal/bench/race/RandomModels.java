@@ -5,9 +5,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomModel;
-import shoal.bridge.make.Recipe;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
 
 /** Models of random weights that benches make once and keep. */
 public final class RandomModels {

@@ -2,7 +2,7 @@ package shoal.bench.race;
 
 import java.util.List;
 import java.util.stream.Stream;
-import shoal.bridge.make.Recipe;
+import shoal.engine.make.Recipe;
 
 /** What {@code --like recent} stands for: a shape near 1 B parameters of each family that came with Qwen 3.5 and Gemma 4. */
 final class RecentShapes {

@@ -8,7 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.bridge.model.CacheSetting;
+import shoal.engine.model.CacheSetting;
 import shoal.verticles.cli.Relaunch;
 
 /** An {@link EngineWorker} and how one talks to it. */

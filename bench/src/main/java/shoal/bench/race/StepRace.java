@@ -8,7 +8,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import shoal.bench.report.Report;
-import shoal.bridge.model.CacheSetting;
+import shoal.engine.model.CacheSetting;
 
 /**
  * Times whole steps of a few tokens, such as those that verify a draft. Shoal computes the logits of all tokens behind a short prompt.

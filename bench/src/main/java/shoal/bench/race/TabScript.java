@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import shoal.bench.report.FatJar;
 import shoal.verticles.cli.Relaunch;
-import shoal.verticles.lab.Switch;
+import shoal.testkit.lab.Switch;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -11,9 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Namespaces;
-import shoal.verticles.lab.Switch;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Namespaces;
+import shoal.testkit.lab.Switch;
 
 /** What a transfer crosses: a switch with Ethernet's packets of 1,500 bytes, or loopback where no such network can be made. */
 final class TransferLink implements AutoCloseable {

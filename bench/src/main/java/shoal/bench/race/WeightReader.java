@@ -5,7 +5,7 @@ import java.lang.foreign.ValueLayout;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.bridge.kernel.host.ComputePool;
-import shoal.bridge.model.ModelFile;
+import shoal.engine.model.ModelFile;
 import shoal.codec.gguf.TensorInfo;
 
 /**

@@ -7,7 +7,7 @@ import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
-import shoal.codec.serving.world.Cluster;
+import shoal.testkit.cluster.Cluster;
 
 /** Runs the cluster simulation for many seeds, and tells the story of the first that breaks a promise. */
 @Command(

@@ -9,9 +9,9 @@ import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
 import shoal.codec.base.Bounds;
-import shoal.codec.dht.world.Liars;
-import shoal.codec.dht.world.Population;
-import shoal.codec.dht.world.Survey;
+import shoal.testkit.dht.Liars;
+import shoal.testkit.dht.Population;
+import shoal.testkit.dht.Survey;
 
 /** The DHT at scale: thousands of nodes in virtual time, and a few real processes. */
 @Command(

@@ -17,11 +17,11 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.pipeline.CutCosts;
-import shoal.codec.pipeline.Fitting;
-import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.pipeline.PlacementPlan;
-import shoal.codec.pipeline.PlacementPlanner;
+import shoal.core.placement.CutCosts;
+import shoal.core.placement.Fitting;
+import shoal.core.placement.LinkTimes;
+import shoal.core.placement.PlacementPlan;
+import shoal.core.placement.PlacementPlanner;
 
 /** Times a model's first placement, as a coordinator makes it, among machines that all differ. */
 @Command(

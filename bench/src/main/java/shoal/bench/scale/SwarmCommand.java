@@ -5,7 +5,7 @@ import picocli.CommandLine.Option;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
-import shoal.codec.swarm.world.Crowd;
+import shoal.testkit.swarm.Crowd;
 
 /** A thousand nodes that are all cold, in virtual time: it checks that each gets the file, and measures the uploads. */
 @Command(

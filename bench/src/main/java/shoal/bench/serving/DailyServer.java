@@ -25,7 +25,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.bench.report.FatJar;
 import shoal.bench.report.ProcessMemory;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.order.ModelStatus;
 import shoal.verticles.order.OrderCodec;
 import tools.jackson.core.JacksonException;

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.draft.SiblingSize;
+import shoal.core.draft.SiblingSize;
 import tools.jackson.databind.node.ObjectNode;
 
 /** One side of a race of drafts: Ollama, or a swarm. */

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.UdpPath;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 
 /** Two homes on loopback. Each process is reached through a path of its own, which delays what comes from the other home. */
 final class Homes implements AutoCloseable {

@@ -17,7 +17,7 @@ import shoal.bench.race.RandomModels;
 import shoal.bench.report.BenchCommand;
 import shoal.bench.report.Machine;
 import shoal.bench.report.Report;
-import shoal.bridge.make.FileType;
+import shoal.engine.make.FileType;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
 

@@ -14,7 +14,7 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import shoal.bench.report.FatJar;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 
 /** The rendezvous, the nodes and the coordinator that the serving benches measure, as processes of a {@link Testbed}. */

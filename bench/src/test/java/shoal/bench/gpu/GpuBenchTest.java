@@ -14,7 +14,7 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.device.DeviceKernels;
-import shoal.bridge.make.FileType;
+import shoal.engine.make.FileType;
 
 /** That a device's bench runs, wherever there is a device; what it finds, only a GPU's owner can judge. */
 class GpuBenchTest {

@@ -9,9 +9,9 @@ import org.junit.jupiter.api.Test;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.host.HostKernels;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomSource;
-import shoal.bridge.make.Recipe;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomSource;
+import shoal.engine.make.Recipe;
 
 class CriticalPathTest {
     @Test

@@ -11,8 +11,8 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.make.FileType;
-import shoal.bridge.model.ModelFile;
+import shoal.engine.make.FileType;
+import shoal.engine.model.ModelFile;
 
 class DllamaTest {
     private static final String SUMMARY = """

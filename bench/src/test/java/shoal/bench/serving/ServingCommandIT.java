@@ -10,9 +10,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomModel;
-import shoal.bridge.make.Recipe;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bench.report.FatJar;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Switch;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Switch;
 
 /** The bundled model on a link so slow that its layers travel as long as gigabytes do in a home. */
 @Tag("deep")

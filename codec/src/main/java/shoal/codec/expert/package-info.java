@@ -1,4 +1,4 @@
-/** The experts of a mixture: where they lie in the file, which stay in memory, and which a prompt will need. Start at {@code ExpertRegistry} and {@code ExpertLru}. */
+/** The experts of a mixture: their ids, and where they lie in the file. Start at {@code ExpertRegistry}. */
 @NullMarked
 package shoal.codec.expert;
 

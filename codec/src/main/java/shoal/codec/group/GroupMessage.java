@@ -139,7 +139,7 @@ public sealed interface GroupMessage {
     /** The speeds are those of both nodes' adapters, as in {@link Opened}. */
     record Distance(long roundTripNanos, int ownMegabits, int otherMegabits) implements GroupMessage {}
 
-    /** A coordinator has a node send {@link Bursts} to another one. The answer is {@link Rate}. */
+    /** A coordinator has a node send {@code Bursts} to another one. The answer is {@link Rate}. */
     record Gauge(Contact other) implements GroupMessage {}
 
     /** A node announces bursts to another one's port for meshes, under a new key. The answer is {@link Opened}. */

@@ -1,4 +1,4 @@
-/** Tensor parallelism: which machines compute a stage together, and which share each one gets. Start at {@code GroupPlanner} and {@code Deal}. See docs/operate/PLACEMENT.md. */
+/** What the members of a tensor-parallel group tell each other, and their shares of each matrix. Start at {@code Deal}. */
 @NullMarked
 package shoal.codec.group;
 

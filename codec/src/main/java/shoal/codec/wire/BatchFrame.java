@@ -191,7 +191,7 @@ public sealed interface BatchFrame extends Frame {
         }
     }
 
-    /** A question or an answer about a stage's work, as {@code shoal.codec.audit.AuditCodec} writes it. */
+    /** A question or an answer about a stage's work, as {@code shoal.core.audit.AuditCodec} writes it. */
     record Audit(ByteBuffer message) implements BatchFrame {
         public static final int MAX_BYTES = 16 << 20;
 

@@ -98,7 +98,7 @@ public sealed interface KvCacheFrame extends Frame {
         }
     }
 
-    /** One {@code shoal.codec.prefix.PrefixMessage}. */
+    /** One {@code shoal.core.prefix.PrefixMessage}. */
     record Prefix(ByteBuffer message) implements KvCacheFrame {
         public static final int MAX_BYTES = 3 << 20;
 
@@ -107,7 +107,7 @@ public sealed interface KvCacheFrame extends Frame {
         }
     }
 
-    /** One {@code shoal.codec.prefix.PrefillMessage}. */
+    /** One {@code shoal.core.prefix.PrefillMessage}. */
     record Prefill(ByteBuffer message) implements KvCacheFrame {
         public static final int MAX_BYTES = 5 << 20;
 

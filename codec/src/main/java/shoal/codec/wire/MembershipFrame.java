@@ -89,7 +89,7 @@ public sealed interface MembershipFrame extends Frame {
      * A question and its answer alike.
      *
      * @param digest the SHA-256 of the sender's list
-     * @param disk the sender's {@code shoal.codec.models.DiskMessage}
+     * @param disk the sender's {@code shoal.core.models.DiskMessage}
      */
     record Models(Hash256 digest, ByteBuffer disk) implements MembershipFrame {
         public static final int MAX_BYTES = 8 << 20;
@@ -108,7 +108,7 @@ public sealed interface MembershipFrame extends Frame {
         }
     }
 
-    /** A question or an answer by which a pull brings layers to their machines, as {@code codec.models.Delivery} writes it. */
+    /** A question or an answer by which a pull brings layers to their machines, as {@code core.models.Delivery} writes it. */
     record Delivery(ByteBuffer message) implements MembershipFrame {
         public static final int MAX_BYTES = 1 << 18;
 

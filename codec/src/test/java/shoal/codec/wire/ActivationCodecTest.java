@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.MalformedException;
-import shoal.codec.sim.SeedSource;
+import shoal.codec.base.SeedSource;
 
 @Tag("serving-seeds")
 class ActivationCodecTest {

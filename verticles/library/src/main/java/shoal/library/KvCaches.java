@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.LocalGenerator.Context;
+import shoal.engine.generate.LocalGenerator.Context;
 
 /**
  * Keeps KV caches between calls (prefix caching). Conversations and single calls have separate limits, so that a burst of single calls

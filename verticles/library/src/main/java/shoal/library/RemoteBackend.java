@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.wire.Sampling;
 import shoal.library.ShoalException.Reason;
 import tools.jackson.core.JacksonException;

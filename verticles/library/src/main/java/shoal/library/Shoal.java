@@ -8,8 +8,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.library.NativeAccess;
-import shoal.bridge.model.CacheSetting;
-import shoal.bridge.model.ModelConfig;
+import shoal.engine.model.CacheSetting;
+import shoal.engine.model.ModelConfig;
 
 /**
  * A language model or an embedding model, in this process or served by a swarm.

@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
-import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
+import shoal.codec.text.grammar.JsonSchemaGrammar;
 
 /** Java types and methods as the model sees them, and its JSON as Java values. */
 final class JavaTypesTest {

@@ -114,7 +114,7 @@ public class DeviceChoicesTest extends DeviceTesting {
         }
     }
 
-    /** What {@link shoal.bridge.model.Stage} looks at to tell of damaged weights. */
+    /** What {@link shoal.engine.model.Stage} looks at to tell of damaged weights. */
     @ParameterizedTest
     @ValueSource(floats = {Float.NaN, Float.POSITIVE_INFINITY, Float.NEGATIVE_INFINITY})
     void whatIsNoFiniteNumberMakesTheSumNone(float wrong) {

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.models.ModelList;
+import shoal.core.models.ModelList;
 import shoal.verticles.api.anthropic.AnthropicRoutes;
 import shoal.verticles.api.embeddings.EmbeddingRoutes;
 import shoal.verticles.api.entrance.Entrance;

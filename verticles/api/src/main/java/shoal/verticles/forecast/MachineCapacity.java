@@ -4,7 +4,7 @@ import java.util.EnumMap;
 import java.util.Map;
 import java.util.Objects;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.pipeline.Offloading;
+import shoal.core.placement.Offloading;
 import shoal.verticles.order.Reply;
 
 /**

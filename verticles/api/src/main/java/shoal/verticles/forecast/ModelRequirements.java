@@ -8,18 +8,18 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.generate.ContextMemory;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
-import shoal.codec.pipeline.CutCosts;
-import shoal.codec.pipeline.Fitting;
-import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.pipeline.PlacementPlanner;
+import shoal.core.placement.CutCosts;
+import shoal.core.placement.Fitting;
+import shoal.core.placement.LinkTimes;
+import shoal.core.placement.PlacementPlanner;
 import shoal.verticles.hub.ModelCatalogue;
 
 /**

@@ -12,8 +12,8 @@ import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.gguf.LayerWeights;
-import shoal.codec.pipeline.Fitting;
-import shoal.codec.pipeline.PlacementPlanner;
+import shoal.core.placement.Fitting;
+import shoal.core.placement.PlacementPlanner;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.verticles.api.ScriptedCoordinator.Outcome;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.bus.JobMessage.Prompt.Gap.Excerpt;

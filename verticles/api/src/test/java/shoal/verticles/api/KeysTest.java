@@ -29,7 +29,7 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.library.ProgramOutput;
-import shoal.codec.member.Charter;
+import shoal.core.member.Charter;
 import shoal.verticles.api.http.RoutePermissions;
 import shoal.verticles.identity.LocalProof;
 import shoal.verticles.identity.LocalSecret;

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.member.Charter;
+import shoal.core.member.Charter;
 import shoal.verticles.membership.PeopleKeys;
 import shoal.verticles.membership.PeopleRecord;
 import shoal.verticles.membership.SwarmStore;

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;
 

@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
-import shoal.bridge.model.ModelFile;
+import shoal.engine.model.ModelFile;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufWriter;

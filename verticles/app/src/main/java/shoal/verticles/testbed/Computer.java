@@ -20,9 +20,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Namespaces;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Namespaces;
+import shoal.testkit.lab.Run;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 

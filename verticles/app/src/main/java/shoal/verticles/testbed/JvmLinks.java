@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Lane;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Lane;
 
 /** The links of the computers within one JVM. They stand at the sockets of QUIC and of its tunnels, so HTTP and trip-wires pass freely. */
 final class JvmLinks {

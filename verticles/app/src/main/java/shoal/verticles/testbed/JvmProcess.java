@@ -29,7 +29,7 @@ import shoal.verticles.environment.Lifetime;
 import shoal.verticles.environment.LogSettings;
 import shoal.verticles.environment.Streams;
 import shoal.verticles.identity.LocalSecret;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.service.OwnProgram;
 
 /** One of Shoal's commands on threads of this JVM, with an environment of its own. To a test it looks like a process. */

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import shoal.verticles.lab.Conditions;
+import shoal.testkit.lab.Conditions;
 
 /** Runs each command on threads of this JVM, and fails at its end if they have left something behind. */
 final class JvmRunner implements Runner {

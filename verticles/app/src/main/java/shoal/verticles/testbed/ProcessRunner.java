@@ -7,8 +7,8 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.UnaryOperator;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Run;
 import shoal.verticles.machine.client.AdminClient;
 
 /**

@@ -3,7 +3,7 @@ package shoal.verticles.testbed;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.ThreadFactory;
-import shoal.verticles.lab.Conditions;
+import shoal.testkit.lab.Conditions;
 
 /** Where the commands of a {@link Testbed} run. Computers go by their names here. */
 interface Runner {

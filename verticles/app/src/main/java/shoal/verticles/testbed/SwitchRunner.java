@@ -5,8 +5,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.UnaryOperator;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Switch;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Switch;
 
 /** Runs each command as a process in its computer's network namespace. */
 record SwitchRunner(UnaryOperator<List<String>> program, Switch network) implements Runner {

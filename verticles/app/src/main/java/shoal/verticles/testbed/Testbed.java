@@ -22,8 +22,8 @@ import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.environment.Lifetime;
-import shoal.verticles.lab.Run;
-import shoal.verticles.lab.Switch;
+import shoal.testkit.lab.Run;
+import shoal.testkit.lab.Switch;
 
 /**
  * {@link Computer}s on which a test or a bench types Shoal's commands, with real arguments, QUIC, HTTP and disks. All that they have started

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.codec.wire.Role;
 import shoal.verticles.TinyModels;
 import shoal.verticles.config.ProfileReader;

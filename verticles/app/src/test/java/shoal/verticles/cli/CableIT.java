@@ -8,8 +8,8 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Namespaces;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Namespaces;
 import shoal.verticles.testbed.Testbed;
 
 /** Two machines share a model, with a direct cable beside their Wi-Fi. */

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.verticles.cli.common.VectorModule;
-import shoal.verticles.lab.TestNamespaces;
+import shoal.testkit.lab.TestNamespaces;
 import shoal.verticles.store.ModelSplitter;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;

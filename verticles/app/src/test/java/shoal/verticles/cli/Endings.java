@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 
 /** Assertions on how a command ends. */
 final class Endings {

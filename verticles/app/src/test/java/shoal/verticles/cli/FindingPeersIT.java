@@ -22,9 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.verticles.lab.Namespaces;
-import shoal.verticles.lab.Run;
-import shoal.verticles.lab.TestNamespaces;
+import shoal.testkit.lab.Namespaces;
+import shoal.testkit.lab.Run;
+import shoal.testkit.lab.TestNamespaces;
 
 /** Trackers, the Mainline DHT and uTP against unmodified programs, in a network that has no way out. */
 @Tag("deep")

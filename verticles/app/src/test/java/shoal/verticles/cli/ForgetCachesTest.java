@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.member.Charter;
+import shoal.core.member.Charter;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.testbed.Computer;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

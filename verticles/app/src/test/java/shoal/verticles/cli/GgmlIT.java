@@ -27,7 +27,7 @@ import shoal.bridge.kernel.ggml.GgmlFiles;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;

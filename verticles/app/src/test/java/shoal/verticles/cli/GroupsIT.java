@@ -26,7 +26,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.client.GenerateClient;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

@@ -27,9 +27,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Run;
-import shoal.verticles.lab.UdpPath;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Run;
+import shoal.testkit.lab.UdpPath;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

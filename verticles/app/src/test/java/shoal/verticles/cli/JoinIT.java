@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.order.Order;
 import shoal.verticles.testbed.Computer;

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.lab.Conditions;
+import shoal.testkit.lab.Conditions;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;

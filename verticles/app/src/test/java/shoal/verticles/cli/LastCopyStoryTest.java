@@ -23,7 +23,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.verticles.TinyModels;
 import shoal.verticles.cli.files.CommandPeer;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.store.FileHasher;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.testbed.Computer;

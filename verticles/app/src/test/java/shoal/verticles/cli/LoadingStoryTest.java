@@ -35,14 +35,14 @@ import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.model.text.Tokenizers;
+import shoal.codec.text.Tokenizers;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.GgufWriter;
 import shoal.codec.gguf.MetadataValue;
 import shoal.verticles.TinyModels;
 import shoal.verticles.document.MadePdf;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
@@ -328,7 +328,7 @@ class LoadingStoryTest {
                 "shoal.verticles.coordinator.state.CoordinatorDriver",
                 "shoal.verticles.wake.Sleepers",
                 "shoal.verticles.quic.QuicFrameStream",
-                "shoal.bridge.model.ModelFile",
+                "shoal.engine.model.ModelFile",
                 "shoal.verticles.driver.StateMachineDriver")) {
             counts.put(
                     what,

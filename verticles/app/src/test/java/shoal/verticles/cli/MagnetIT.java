@@ -14,10 +14,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomModel;
-import shoal.bridge.make.Recipe;
-import shoal.verticles.lab.Run;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomModel;
+import shoal.engine.make.Recipe;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.TinyModels;
 import shoal.verticles.hub.LocalHub;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.machine.client.AdminClient;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;

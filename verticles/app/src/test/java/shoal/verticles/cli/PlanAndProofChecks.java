@@ -20,7 +20,7 @@ import shoal.verticles.cli.machine.CoordinatorHttp;
 import shoal.verticles.cli.swarm.SwarmChecks;
 import shoal.verticles.client.SwarmProbe;
 import shoal.verticles.environment.Environment;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.order.OrderCodec;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;

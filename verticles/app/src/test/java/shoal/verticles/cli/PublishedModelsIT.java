@@ -22,7 +22,7 @@ import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.HubUnavailableException;
 import shoal.verticles.hub.ModelCatalogue;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

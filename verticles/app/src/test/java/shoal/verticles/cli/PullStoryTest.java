@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
-import shoal.codec.models.ModelEntry;
+import shoal.core.models.ModelEntry;
 import shoal.verticles.TinyModels;
 import shoal.verticles.config.Home;
 import shoal.verticles.hub.LocalHub;

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.verticles.TinyModels;
-import shoal.verticles.lab.Conditions;
+import shoal.testkit.lab.Conditions;
 import shoal.verticles.testbed.Computer;
 import shoal.verticles.testbed.Testbed;
 

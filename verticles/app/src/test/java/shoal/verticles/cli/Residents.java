@@ -21,8 +21,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Computer;
 import tools.jackson.databind.JsonNode;
 

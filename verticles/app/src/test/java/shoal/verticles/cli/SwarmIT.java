@@ -17,9 +17,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.DhtKeys;
 import shoal.verticles.identity.ClusterSecret;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import shoal.verticles.testbed.Testbed;
 import tools.jackson.databind.JsonNode;
 

@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Run;
 import tools.jackson.databind.JsonNode;
 
 /** SmolLM2 with an adapter that PEFT has trained answers as it does in PEFT, also when the machine that made the copy dies. */

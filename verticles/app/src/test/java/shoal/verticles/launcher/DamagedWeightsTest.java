@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.model.ModelFile;
+import shoal.engine.model.ModelFile;
 import shoal.codec.gguf.TensorInfo;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.Sampling;

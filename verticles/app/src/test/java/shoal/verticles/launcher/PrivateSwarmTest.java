@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.LayerRange;
-import shoal.codec.prefix.KvMessage;
+import shoal.core.prefix.KvMessage;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameType;

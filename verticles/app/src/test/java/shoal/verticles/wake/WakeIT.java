@@ -24,9 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.verticles.cli.Relaunch;
-import shoal.verticles.lab.Namespaces;
-import shoal.verticles.lab.Run;
-import shoal.verticles.lab.TestNamespaces;
+import shoal.testkit.lab.Namespaces;
+import shoal.testkit.lab.Run;
+import shoal.testkit.lab.TestNamespaces;
 import shoal.verticles.store.ModelSplitter;
 
 /**

@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.convert.ModelConverter;
+import shoal.engine.convert.ModelConverter;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.Variable;
 import shoal.verticles.disk.FileOwnership;

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.Set;
 import java.util.function.Consumer;
 import shoal.bridge.kernel.scalar.ScalarOperations;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.Gguf;

@@ -6,8 +6,8 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.convert.ModelConverter;
-import shoal.bridge.make.FileType;
+import shoal.engine.convert.ModelConverter;
+import shoal.engine.make.FileType;
 import shoal.codec.base.MalformedException;
 
 /**

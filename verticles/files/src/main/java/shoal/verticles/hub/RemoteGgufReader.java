@@ -11,7 +11,7 @@ import shoal.codec.gguf.CopyRange;
 import shoal.codec.gguf.FileLayout;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.SplitSet;
-import shoal.codec.models.ModelFiles;
+import shoal.core.models.ModelFiles;
 import shoal.verticles.web.PermanentFailureException;
 import shoal.verticles.web.RetryPolicy;
 

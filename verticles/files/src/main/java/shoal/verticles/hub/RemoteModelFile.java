@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.WebAddress;
-import shoal.codec.models.ModelFiles;
+import shoal.core.models.ModelFiles;
 import shoal.verticles.identity.ResumableSha256;
 import shoal.verticles.web.HttpDownloadClient;
 import shoal.verticles.web.HttpDownloadResponse;

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import shoal.bridge.convert.ModelConverter;
+import shoal.engine.convert.ModelConverter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.TorrentInfo;

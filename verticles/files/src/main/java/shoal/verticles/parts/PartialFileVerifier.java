@@ -3,7 +3,7 @@ package shoal.verticles.parts;
 import java.io.IOException;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.PieceVerifier;

@@ -14,7 +14,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.LayerBytes;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.store.StoredFile;
 

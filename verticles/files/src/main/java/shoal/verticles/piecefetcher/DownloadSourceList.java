@@ -19,7 +19,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.swarm.PeerKey;
+import shoal.core.swarm.PeerKey;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.driver.StateMachineDriver;

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.web.HttpDownloadClient;

@@ -17,7 +17,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.store.ModelFileStore;
 import shoal.verticles.store.SplitGgufView;
 import shoal.verticles.store.StoredFile;

@@ -3,7 +3,7 @@ package shoal.verticles.store;
 import java.nio.file.Path;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 
 /**
  * Stored pieces that no longer have their hashes, or cannot be read. The store has given them up.

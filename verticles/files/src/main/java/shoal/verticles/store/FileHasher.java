@@ -36,7 +36,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.progress.Progress;
 
 /** Hashes files and pieces, to identify a file and to find its correct pieces. */

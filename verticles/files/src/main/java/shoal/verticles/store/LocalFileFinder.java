@@ -28,7 +28,7 @@ import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.SplitSet;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.disk.AtomicFile;
 
 /**

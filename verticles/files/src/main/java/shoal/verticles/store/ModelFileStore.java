@@ -23,7 +23,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.disk.KvCacheFolder;
 

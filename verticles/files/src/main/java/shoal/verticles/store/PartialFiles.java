@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.disk.AtomicFile;
 import shoal.verticles.disk.BusyFiles;
 

@@ -12,7 +12,7 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.verticles.disk.AtomicFile;
 
 /**

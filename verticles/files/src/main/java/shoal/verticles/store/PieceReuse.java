@@ -19,7 +19,7 @@ import shoal.codec.gguf.GgufReader;
 import shoal.codec.gguf.SharedTensor;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 
 /**
  * Builds pieces of a model from an earlier version of it that is on disk. A changed header shifts all tensors, so that no piece is where

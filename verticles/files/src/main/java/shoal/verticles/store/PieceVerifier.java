@@ -20,7 +20,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 
 /**
  * Checks a store's pieces against their hashes. A disk can change bytes and leave size and time alone, so what an earlier process

@@ -11,7 +11,7 @@ import shoal.bridge.library.CachedFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 
 /**
  * One file of a store. The entry is its own lock, except for the data, which is accessed by position. Threads that wait

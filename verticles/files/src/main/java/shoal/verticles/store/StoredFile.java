@@ -8,7 +8,7 @@ import shoal.codec.base.ByteRange;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 
 /**
  * A snapshot of one file in the store.

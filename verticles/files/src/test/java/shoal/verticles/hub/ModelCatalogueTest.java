@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import shoal.bridge.make.RandomBlocks;
+import shoal.engine.make.RandomBlocks;
 import shoal.codec.wire.ModelPreset;
 
 class ModelCatalogueTest {

@@ -14,7 +14,7 @@ import java.util.concurrent.CountDownLatch;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.metainfo.Metainfo;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
 import shoal.codec.wire.Protocol;

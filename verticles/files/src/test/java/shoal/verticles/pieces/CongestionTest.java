@@ -22,8 +22,8 @@ import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.UdpPath;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 
 /** Compares BBR with CUBIC. The path is slow, so that it decides and not the processor. */
 @Tag("deep")

@@ -19,8 +19,8 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.UdpPath;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 
 /**
  * A path with a rate and a delay: what it allows is what the path itself counts. It is one of 12 MB/s and 50 ms, as between two towns,

@@ -40,8 +40,8 @@ import shoal.codec.wire.Frame;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.TransferMessage;
-import shoal.verticles.lab.Conditions;
-import shoal.verticles.lab.UdpPath;
+import shoal.testkit.lab.Conditions;
+import shoal.testkit.lab.UdpPath;
 import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 

@@ -44,7 +44,7 @@ import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.swarm.Bitfield;
 
 class ModelFileStoreTest {
     private static final int PIECE = 65_536;

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import shoal.bridge.gpu.GgmlProvider;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.kernel.ggml.GgmlPackage;
 import shoal.verticles.environment.Environment;
 

@@ -2,7 +2,7 @@ package shoal.verticles.gpu;
 
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.gpu.GgmlProvider;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.kernel.ggml.GgmlPackage;
 import shoal.verticles.config.Variable;
 import shoal.verticles.environment.Environment;

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.gpu.GgmlProvider;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.ggml.GgmlFiles;

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Stage;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
 import shoal.codec.wire.Overlays;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import shoal.codec.base.Endpoint;
-import shoal.codec.relay.RelayBudget;
+import shoal.core.relay.RelayBudget;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.config.Profile;

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.serving.Request;
+import shoal.core.serving.Request;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Sampling;
 import shoal.codec.wire.SamplingValues;

@@ -18,7 +18,7 @@ import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.pipeline.Offloading;
+import shoal.core.placement.Offloading;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.launcher.Machine;

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.member.InvitationCode;
+import shoal.core.member.InvitationCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.lan.NearbySwarms;

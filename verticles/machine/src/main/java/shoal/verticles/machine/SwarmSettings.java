@@ -2,7 +2,7 @@ package shoal.verticles.machine;
 
 import java.util.Map;
 import java.util.function.Supplier;
-import shoal.codec.member.Charter;
+import shoal.core.member.Charter;
 import shoal.verticles.config.Profile;
 import shoal.verticles.machine.settings.SettingScope;
 

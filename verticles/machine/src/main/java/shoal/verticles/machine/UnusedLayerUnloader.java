@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
-import shoal.codec.residency.Runner;
+import shoal.core.lifecycle.Runner;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StageMessage;

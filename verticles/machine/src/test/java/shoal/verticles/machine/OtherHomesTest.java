@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.member.Ledger;
+import shoal.core.member.Ledger;
 
 final class OtherHomesTest {
     private static final Set<String> BOTH = Set.of("ann", "ben");

@@ -5,7 +5,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.DhtKeys;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.SignedRecord;

@@ -2,8 +2,8 @@ package shoal.verticles.bus;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.audit.AuditMessage;
-import shoal.codec.audit.Verdict;
+import shoal.core.audit.AuditMessage;
+import shoal.core.audit.Verdict;
 import shoal.codec.base.NodeId;
 
 /** The messages within a process about audits and proofs. */

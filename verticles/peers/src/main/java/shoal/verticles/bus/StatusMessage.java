@@ -10,8 +10,8 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.expert.ExpertCounts;
-import shoal.codec.models.ModelFacts;
-import shoal.codec.models.PromptProgress;
+import shoal.core.models.ModelFacts;
+import shoal.core.models.PromptProgress;
 
 /** The messages within a process about a coordinator's state, plan and metrics. */
 public interface StatusMessage {
@@ -205,6 +205,6 @@ public interface StatusMessage {
     /** How would layers be placed now, and what is each node worth? @param sequences as the profile's, null for that */
     record AskPlan(@Nullable Integer sequences) {}
 
-    /** The plan, as {@code shoal.codec.pipeline.PlanReport} tells it. */
+    /** The plan, as {@code shoal.core.placement.PlanReport} tells it. */
     record PlanReply(Map<String, Object> report) {}
 }

@@ -12,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import shoal.codec.base.NodeId;
-import shoal.codec.residency.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorCard;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerNetwork;

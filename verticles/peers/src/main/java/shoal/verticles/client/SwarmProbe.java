@@ -31,7 +31,7 @@ import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.DhtKeys;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
@@ -127,7 +127,7 @@ public final class SwarmProbe implements AutoCloseable {
     }
 
     /**
-     * Asks each coordinator of a cluster how layers would be placed now, as {@code shoal.codec.pipeline.PlanReport} tells it.
+     * Asks each coordinator of a cluster how layers would be placed now, as {@code shoal.core.placement.PlanReport} tells it.
      *
      * @param first one of the cluster's machines or several; each is asked for further peers
      * @param sequences for how many at once, null for what each coordinator is set to

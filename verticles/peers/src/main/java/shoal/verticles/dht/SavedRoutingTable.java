@@ -18,8 +18,8 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.dht.Dht;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.Dht;
+import shoal.core.dht.DhtKeys;
 import shoal.verticles.disk.AtomicFile;
 
 /**

@@ -17,8 +17,8 @@ import shoal.codec.base.ByteCursor;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.Varint;
-import shoal.codec.models.ModelList;
-import shoal.codec.people.People;
+import shoal.core.models.ModelList;
+import shoal.core.people.People;
 import shoal.codec.wire.Right;
 
 /** How often each owner's KV caches were cleared, as a version vector. Two machines that clear while apart thus both take effect. */

@@ -10,7 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Hash256;
-import shoal.codec.people.Person;
+import shoal.core.people.Person;
 
 /**
  * Whose KV caches are valid at one moment. A cache is labelled with its owner's generation, which changes at each clearing. So a machine

@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.ControlPlane;
-import shoal.codec.member.Member;
-import shoal.codec.member.Roster;
+import shoal.core.member.ControlPlane;
+import shoal.core.member.Member;
+import shoal.core.member.Roster;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 

@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.people.People;
+import shoal.core.people.People;
 
 /** All that a swarm's records allow at one moment: to machines, administrators, people and their devices. */
 record Grants(Set<Object> all) {

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import shoal.codec.base.MalformedException;
 import shoal.codec.command.CommandException;
-import shoal.codec.member.NotAdmittedException;
+import shoal.core.member.NotAdmittedException;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.bus.PageAccessMessage;
 import shoal.verticles.order.MemberOrder;

@@ -6,12 +6,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.member.Administration;
-import shoal.codec.member.Ledger;
-import shoal.codec.member.Member;
-import shoal.codec.member.Roster;
-import shoal.codec.member.Signed;
-import shoal.codec.member.SwarmRecords;
+import shoal.core.member.Administration;
+import shoal.core.member.Ledger;
+import shoal.core.member.Member;
+import shoal.core.member.Roster;
+import shoal.core.member.Signed;
+import shoal.core.member.SwarmRecords;
 
 /** The swarm's members and administrators. The invitations of this machine are saved with them, and told to nobody. */
 final class RosterRecord extends ReplicatedRecord<Administration> {

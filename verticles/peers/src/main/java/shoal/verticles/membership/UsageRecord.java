@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
-import shoal.codec.people.Device;
-import shoal.codec.people.People;
-import shoal.codec.people.Person;
-import shoal.codec.people.Usage;
+import shoal.core.people.Device;
+import shoal.core.people.People;
+import shoal.core.people.Person;
+import shoal.core.people.Usage;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
 

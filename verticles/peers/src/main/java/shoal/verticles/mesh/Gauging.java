@@ -8,7 +8,7 @@ import java.nio.channels.SocketChannel;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import shoal.codec.group.Bursts;
+import shoal.core.group.Bursts;
 
 /**
  * The two ends of {@link Bursts} on a connection, which they close. The bytes mean nothing and are not encrypted, since a young process

@@ -11,7 +11,7 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.member.ControlPlane;
+import shoal.core.member.ControlPlane;
 import tools.jackson.databind.JsonNode;
 
 /** What a machine answers to an {@link Order}. Commands print these with {@code --json}, and HTTP routes pass some on. */

@@ -22,7 +22,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.relay.Mark;
+import shoal.core.relay.Mark;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Role;
 import shoal.verticles.peer.PeerConnection;

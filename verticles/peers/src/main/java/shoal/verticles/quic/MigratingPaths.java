@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.relay.Mark;
-import shoal.codec.relay.Route;
+import shoal.core.relay.Mark;
+import shoal.core.relay.Route;
 
 /**
  * The paths of one endpoint, by their numbers. The dialler draws an even number, the other side has the next odd one, and a datagram

@@ -2,7 +2,7 @@ package shoal.verticles.quic;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
-import shoal.codec.relay.Mark;
+import shoal.core.relay.Mark;
 
 /**
  * The datagrams that share the socket with QUIC; docs/internals/PROTOCOL.md has their layout. Their first byte lacks the bit 0x40, which every

@@ -20,8 +20,8 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.relay.Mark;
-import shoal.codec.relay.Route;
+import shoal.core.relay.Mark;
+import shoal.core.relay.Route;
 
 /**
  * Joins the parts below QUIC that get packets through routers: the underlay, links, relays and tunnels. It gives each {@link NatDatagramCodec}

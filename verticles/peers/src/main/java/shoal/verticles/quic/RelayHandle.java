@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelPromise;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.relay.Route;
+import shoal.core.relay.Route;
 
 /** A relay that paths can use: one that this process is registered at, or the one that it runs itself. */
 interface RelayHandle {

@@ -1,6 +1,6 @@
 package shoal.verticles.quic;
 
-import shoal.codec.relay.RelayBudget;
+import shoal.core.relay.RelayBudget;
 
 /**
  * Says for whom a process relays, and how much.

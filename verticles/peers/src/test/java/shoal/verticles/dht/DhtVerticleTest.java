@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import shoal.codec.base.Endpoint;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.DhtKeys;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.ProviderRecord;
 import shoal.codec.wire.Role;

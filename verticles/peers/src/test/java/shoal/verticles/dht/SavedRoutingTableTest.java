@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.dht.Dht;
+import shoal.core.dht.Dht;
 import shoal.verticles.pieces.CapturedLog;
 
 class SavedRoutingTableTest {

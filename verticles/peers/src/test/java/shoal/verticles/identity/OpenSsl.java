@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import shoal.verticles.lab.Namespaces;
+import shoal.testkit.lab.Namespaces;
 
 /** The program openssl, as a maker and a verifier of certificates that nobody here wrote. */
 public record OpenSsl(Path folder) {

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import shoal.verticles.lab.Namespaces;
-import shoal.verticles.lab.Run;
+import shoal.testkit.lab.Namespaces;
+import shoal.testkit.lab.Run;
 
 /** miniupnpd on the machine "router", between "home" and "world". */
 public record HomeRouter(Namespaces lab, Path folder) {

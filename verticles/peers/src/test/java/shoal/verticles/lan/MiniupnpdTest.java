@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.verticles.lab.TestNamespaces;
+import shoal.testkit.lab.TestNamespaces;
 
 /** Port mapping against miniupnpd, the daemon of many home routers, in network namespaces. */
 @Tag("deep")

@@ -14,7 +14,7 @@ import javax.jmdns.ServiceInfo;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
-import shoal.verticles.lab.TestNamespaces;
+import shoal.testkit.lab.TestNamespaces;
 import shoal.verticles.lan.NearbySwarms.Found;
 
 class NearbySwarmsTest {

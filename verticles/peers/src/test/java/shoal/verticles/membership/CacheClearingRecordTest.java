@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.Varint;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.codec.wire.Right;
 
 final class CacheClearingRecordTest {

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.Member;
+import shoal.core.member.Member;
 import shoal.verticles.order.MemberOrder;
 
 /** Three copies of one swarm go their own ways: the owner, its backup, and an administrator or a second backup. A member then hears them. */

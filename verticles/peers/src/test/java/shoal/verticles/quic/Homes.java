@@ -22,7 +22,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
-import shoal.codec.relay.RelayBudget;
+import shoal.core.relay.RelayBudget;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;

@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.expert.ExpertId;
-import shoal.codec.holders.RangeProof;
+import shoal.core.holders.RangeProof;
 
 /** The margins that prove experts in memory, within a bound. Safe for several threads. */
 final class MarginCache {

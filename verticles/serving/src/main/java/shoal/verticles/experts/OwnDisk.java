@@ -3,9 +3,9 @@ package shoal.verticles.experts;
 import java.io.IOException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import shoal.bridge.expert.DiskExperts;
-import shoal.bridge.expert.ExpertBuffer;
-import shoal.bridge.model.Presence;
+import shoal.engine.expert.DiskExperts;
+import shoal.engine.expert.ExpertBuffer;
+import shoal.engine.model.Presence;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertRegistry;
 

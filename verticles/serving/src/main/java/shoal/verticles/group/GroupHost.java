@@ -3,7 +3,7 @@ package shoal.verticles.group;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Stage;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.Command;
-import shoal.codec.serving.Leases;
+import shoal.core.serving.Leases;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;

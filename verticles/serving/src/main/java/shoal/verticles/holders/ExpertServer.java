@@ -21,7 +21,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertId;
-import shoal.codec.holders.RangeProof;
+import shoal.core.holders.RangeProof;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.bus.BusAddresses;

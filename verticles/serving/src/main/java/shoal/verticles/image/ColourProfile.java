@@ -7,7 +7,7 @@ import java.awt.image.ColorConvertOp;
 import java.awt.image.DataBufferByte;
 import java.awt.image.Raster;
 import java.awt.image.WritableRaster;
-import shoal.bridge.vision.Pixels;
+import shoal.engine.vision.Pixels;
 
 /** Brings pixels from the colours of an ICC profile, such as a phone's Display P3, to sRGB. */
 final class ColourProfile {

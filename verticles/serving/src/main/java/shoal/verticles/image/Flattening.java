@@ -5,7 +5,7 @@ import java.awt.image.BufferedImage;
 import java.awt.image.ColorModel;
 import java.awt.image.IndexColorModel;
 import java.util.Arrays;
-import shoal.bridge.vision.Pixels;
+import shoal.engine.vision.Pixels;
 
 /** Turns a decoded image of any colour model into RGB. Transparent parts become white, so that black ink on them stays visible. */
 final class Flattening {

@@ -1,9 +1,9 @@
 package shoal.verticles.image;
 
 import java.io.IOException;
-import shoal.bridge.vision.Picture;
-import shoal.bridge.vision.Pixels;
-import shoal.bridge.vision.ProjectorConfig;
+import shoal.engine.vision.Picture;
+import shoal.engine.vision.Pixels;
+import shoal.engine.vision.ProjectorConfig;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
 

@@ -4,8 +4,8 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import shoal.bridge.kernel.TopLogits;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
 
 /** A last stage's output for a batch, by slice and by the slice's wanted token. It is valid until the stage's next batch. */
 final class BatchLogits {

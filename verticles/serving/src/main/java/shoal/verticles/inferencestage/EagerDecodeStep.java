@@ -12,11 +12,11 @@ import java.util.function.IntFunction;
 import java.util.function.LongFunction;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.Snapshots;
+import shoal.engine.generate.Snapshots;
 import shoal.bridge.kernel.CachePart;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
 

@@ -16,11 +16,11 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Stage;
 import shoal.codec.command.Command;
-import shoal.codec.pipeline.StageLedger;
-import shoal.codec.prefix.KvBackupQueue;
-import shoal.codec.prefix.KvMessage;
+import shoal.core.failover.StageLedger;
+import shoal.core.prefix.KvBackupQueue;
+import shoal.core.prefix.KvMessage;
 import shoal.codec.wire.Frame;
 
 /** Makes the frames of a stage's KV backups, as its {@link KvBackupQueue} decides. On the computing thread alone. */

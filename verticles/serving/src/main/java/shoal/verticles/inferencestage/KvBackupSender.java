@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.command.Command;
-import shoal.codec.prefix.KvMessage;
+import shoal.core.prefix.KvMessage;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerNetwork;
 

@@ -23,18 +23,18 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Stage;
-import shoal.bridge.prefix.KvPageCopyEndpoints;
-import shoal.bridge.prefix.SpareKvBackups;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.KvPageCopyEndpoints;
+import shoal.engine.prefix.SpareKvBackups;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
-import shoal.codec.prefix.KvBackupIndex;
-import shoal.codec.prefix.KvBackupIndex.Key;
-import shoal.codec.prefix.KvBackupSource;
-import shoal.codec.prefix.KvMessage;
-import shoal.codec.prefix.PageHashes;
+import shoal.core.prefix.KvBackupIndex;
+import shoal.core.prefix.KvBackupIndex.Key;
+import shoal.core.prefix.KvBackupSource;
+import shoal.core.prefix.KvMessage;
+import shoal.core.prefix.PageHashes;
 
 /**
  * The memory of a spare's KV backups: whole pages, which a {@link KvBackupIndex} accounts for, and one snapshot of each sequence if the

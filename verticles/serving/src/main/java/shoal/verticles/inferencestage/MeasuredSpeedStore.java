@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.command.Result;
-import shoal.codec.pipeline.SpeedWindow;
+import shoal.core.placement.SpeedWindow;
 import shoal.verticles.disk.AtomicFile;
 
 /**

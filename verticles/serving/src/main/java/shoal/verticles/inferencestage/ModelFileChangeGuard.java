@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.function.Supplier;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Stage;
 import shoal.codec.base.Hash256;
 
 /**

@@ -12,11 +12,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.DraftBlock;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.sampling.Sampler;
-import shoal.codec.pipeline.Scheduler;
+import shoal.engine.generate.DraftBlock;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
+import shoal.engine.sampling.Sampler;
+import shoal.core.scheduling.Scheduler;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.Slice;
 

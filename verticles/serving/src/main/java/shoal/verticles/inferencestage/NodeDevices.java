@@ -7,7 +7,7 @@ import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelProvider;
 import shoal.bridge.kernel.TriedProvider;
 import shoal.codec.command.Result;
-import shoal.codec.pipeline.Offloading;
+import shoal.core.placement.Offloading;
 
 /** Describes a node's devices for placement. */
 final class NodeDevices {

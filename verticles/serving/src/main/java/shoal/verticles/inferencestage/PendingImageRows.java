@@ -7,7 +7,7 @@ import java.nio.ByteOrder;
 import java.nio.FloatBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.bridge.model.Batch;
+import shoal.engine.model.Batch;
 import shoal.codec.base.Bounds;
 import shoal.codec.wire.BatchHead;
 

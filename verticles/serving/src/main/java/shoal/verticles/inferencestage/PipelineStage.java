@@ -24,18 +24,18 @@ import java.util.function.IntUnaryOperator;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.expert.ExpertCache;
-import shoal.bridge.generate.Snapshots;
+import shoal.engine.expert.ExpertCache;
+import shoal.engine.generate.Snapshots;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.text.Tokenizer;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Epoch;
 import shoal.codec.command.Command;
-import shoal.codec.pipeline.ReplayLog;
-import shoal.codec.pipeline.StageLedger;
+import shoal.core.failover.ReplayLog;
+import shoal.core.failover.StageLedger;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;
@@ -490,7 +490,7 @@ final class PipelineStage implements AutoCloseable {
         }
     }
 
-    /** As {@link shoal.bridge.prefix.StageSessions#fork}. */
+    /** As {@link shoal.engine.prefix.StageSessions#fork}. */
     @Nullable SequenceMemory forkAtPage(long session, int most) {
         early.beforeFork();
         SequenceMemory memory = sequences.get(session);

@@ -5,9 +5,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 
 /**

@@ -8,10 +8,10 @@ import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Stage;
-import shoal.bridge.prefix.SharedStage;
-import shoal.bridge.prefix.StageSessions;
-import shoal.bridge.prefix.WholeModel;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.SharedStage;
+import shoal.engine.prefix.StageSessions;
+import shoal.engine.prefix.WholeModel;
 import shoal.codec.command.CommandException;
 import shoal.verticles.bus.StageMessage;
 

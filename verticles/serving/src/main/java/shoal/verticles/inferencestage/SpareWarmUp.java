@@ -12,7 +12,7 @@ import java.util.WeakHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.DryRun;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Stage;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.command.Command;

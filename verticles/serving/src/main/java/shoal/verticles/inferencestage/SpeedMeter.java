@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.host.GroupLeader;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Stage;
 import shoal.codec.command.Result;
 import shoal.verticles.inferencestage.StageRegistry.Open;
 

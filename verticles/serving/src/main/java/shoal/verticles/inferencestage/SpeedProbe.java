@@ -11,11 +11,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import shoal.bridge.cpu.Throttle;
 import shoal.bridge.kernel.device.KernelCache;
-import shoal.bridge.make.FileType;
-import shoal.bridge.make.RandomLayers;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.make.FileType;
+import shoal.engine.make.RandomLayers;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.arch.Architectures;
 import shoal.codec.gguf.GgmlType;
 import shoal.codec.gguf.LayerWeights;
 

@@ -5,8 +5,8 @@ import java.lang.foreign.MemorySegment;
 import java.util.function.LongSupplier;
 import shoal.bridge.kernel.DryRun;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.Stage;
+import shoal.engine.model.Batch;
+import shoal.engine.model.Stage;
 
 /** Measures how fast a stage computes one token, which also warms up its code and its weights. */
 final class StageSpeedProbe {

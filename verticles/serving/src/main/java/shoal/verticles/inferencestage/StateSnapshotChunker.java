@@ -9,7 +9,7 @@ import java.util.function.LongToIntFunction;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.command.Command;
-import shoal.codec.pipeline.SnapshotPlan;
+import shoal.core.scheduling.SnapshotPlan;
 
 /**
  * Cuts the latest checkpoints of a stage's sequences into parts for the node that stands by. It copies out one snapshot at a time,

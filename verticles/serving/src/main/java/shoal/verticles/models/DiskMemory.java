@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
-import shoal.codec.models.DiskMessage;
-import shoal.codec.models.DiskReport;
+import shoal.core.models.DiskMessage;
+import shoal.core.models.DiskReport;
 import shoal.verticles.membership.ModelListRecord;
 
 /** What outlasts the process of the members' reports: their files, and since when those with a copy are off. It is thread-safe, and blocks. */

@@ -8,12 +8,12 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
-import shoal.codec.models.CopyPlan;
-import shoal.codec.models.DiskReport;
-import shoal.codec.models.ModelEntry;
-import shoal.codec.models.ModelFiles;
-import shoal.codec.models.ModelList;
-import shoal.codec.models.Survey;
+import shoal.core.models.CopyPlan;
+import shoal.core.models.DiskReport;
+import shoal.core.models.ModelEntry;
+import shoal.core.models.ModelFiles;
+import shoal.core.models.ModelList;
+import shoal.core.models.Survey;
 import shoal.verticles.membership.ModelListRecord;
 
 /**

@@ -5,8 +5,8 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import shoal.codec.models.CopyPlan;
-import shoal.codec.models.ModelFiles;
+import shoal.core.models.CopyPlan;
+import shoal.core.models.ModelFiles;
 import shoal.verticles.hub.RemoteGgufReader;
 
 /** Finds out whether the web address of a model's weights still gives them. */

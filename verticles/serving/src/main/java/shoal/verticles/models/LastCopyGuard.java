@@ -9,10 +9,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.models.CopyPlan;
-import shoal.codec.models.MemberDisk;
-import shoal.codec.models.ModelEntry;
-import shoal.codec.models.ModelFiles;
+import shoal.core.models.CopyPlan;
+import shoal.core.models.MemberDisk;
+import shoal.core.models.ModelEntry;
+import shoal.core.models.ModelFiles;
 import shoal.verticles.membership.SwarmStore;
 import shoal.verticles.store.EvictionGuard;
 

@@ -13,10 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.models.MirrorController;
-import shoal.codec.models.MirrorController.Effect;
-import shoal.codec.models.MirrorController.Input;
-import shoal.codec.models.ModelFiles;
+import shoal.core.models.MirrorController;
+import shoal.core.models.MirrorController.Effect;
+import shoal.core.models.MirrorController.Input;
+import shoal.core.models.ModelFiles;
 import shoal.codec.wire.Right;
 import shoal.verticles.driver.StateMachineDriver;
 

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import shoal.codec.base.Hash256;
-import shoal.codec.models.DiskIntent;
+import shoal.core.models.DiskIntent;
 import shoal.verticles.membership.ModelListRecord;
 
 /** This machine's {@link DiskIntent}. What it mirrors outlasts the process, since a surplus copy must go after a restart too. It is thread-safe. */

@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.ModelName;
-import shoal.codec.models.DiskReport;
-import shoal.codec.models.ModelList;
-import shoal.codec.models.Pulls;
+import shoal.core.models.DiskReport;
+import shoal.core.models.ModelList;
+import shoal.core.models.Pulls;
 import shoal.verticles.power.SleepLock;
 
 /** Drives {@link Pulls}. Each pull is noted on disk until its model is listed or removed. It is thread-safe, and blocks. */

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
-import shoal.codec.models.Pulls;
+import shoal.core.models.Pulls;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.LifecycleMessage;
 import shoal.verticles.hub.ResolveListener;

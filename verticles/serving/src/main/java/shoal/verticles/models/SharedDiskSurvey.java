@@ -10,16 +10,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.ControlPlane;
-import shoal.codec.models.CopyPlan;
-import shoal.codec.models.DiskMessage;
-import shoal.codec.models.DiskMessage.AskSurvey;
-import shoal.codec.models.DiskMessage.Row;
-import shoal.codec.models.DiskMessage.SharedSurvey;
-import shoal.codec.models.DiskReport;
-import shoal.codec.models.MemberDisk;
-import shoal.codec.models.MirrorController;
-import shoal.codec.models.ModelList;
+import shoal.core.member.ControlPlane;
+import shoal.core.models.CopyPlan;
+import shoal.core.models.DiskMessage;
+import shoal.core.models.DiskMessage.AskSurvey;
+import shoal.core.models.DiskMessage.Row;
+import shoal.core.models.DiskMessage.SharedSurvey;
+import shoal.core.models.DiskReport;
+import shoal.core.models.MemberDisk;
+import shoal.core.models.MirrorController;
+import shoal.core.models.ModelList;
 
 /**
  * One survey for all who look again and again, so that its cost does not grow with the open pages. In a large swarm the first controller

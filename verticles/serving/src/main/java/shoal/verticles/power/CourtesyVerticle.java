@@ -11,7 +11,7 @@ import shoal.bridge.library.CachedFile;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
-import shoal.codec.courtesy.Courtesy;
+import shoal.core.courtesy.Courtesy;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StageMessage;

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import shoal.bridge.cpu.SystemUse;
-import shoal.codec.courtesy.Courtesy;
+import shoal.core.courtesy.Courtesy;
 
 /** Measures what programs other than Shoal use of the machine. It blocks, and is for one thread at a time. */
 final class OtherPrograms {

@@ -6,14 +6,14 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.PromptSource;
+import shoal.engine.generate.PromptSource;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Stage;
-import shoal.bridge.prefix.DamagedPrefixException;
-import shoal.bridge.prefix.SharedStage;
-import shoal.codec.prefix.PageHashes;
-import shoal.codec.prefix.PrefixChoice;
-import shoal.codec.prefix.StateKind;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.DamagedPrefixException;
+import shoal.engine.prefix.SharedStage;
+import shoal.core.prefix.PageHashes;
+import shoal.core.prefix.PrefixChoice;
+import shoal.core.prefix.StateKind;
 
 /** Gives a model in this process the longest prefix of each prompt that is on disk. */
 public final class DiskPrefixSource implements PromptSource {

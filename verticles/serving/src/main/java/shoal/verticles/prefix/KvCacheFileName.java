@@ -2,7 +2,7 @@ package shoal.verticles.prefix;
 
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import shoal.codec.prefix.PrefixHeader;
+import shoal.core.prefix.PrefixHeader;
 import shoal.verticles.disk.KvCacheFolder;
 import shoal.verticles.membership.CacheOwners;
 

@@ -12,18 +12,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.KeyValuePages;
-import shoal.bridge.prefix.KvPageCopyEndpoints;
-import shoal.bridge.prefix.PrefixStates;
-import shoal.bridge.prefix.SpareKvBackups;
+import shoal.engine.prefix.KvPageCopyEndpoints;
+import shoal.engine.prefix.PrefixStates;
+import shoal.engine.prefix.SpareKvBackups;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
-import shoal.codec.prefix.KvBackupIndex;
-import shoal.codec.prefix.KvMessage;
-import shoal.codec.prefix.KvTransferPlanner;
-import shoal.codec.prefix.PageHashes;
-import shoal.codec.prefix.PrefixHeader;
-import shoal.codec.prefix.PrefixMessage;
-import shoal.codec.prefix.StateKind;
+import shoal.core.prefix.KvBackupIndex;
+import shoal.core.prefix.KvMessage;
+import shoal.core.prefix.KvTransferPlanner;
+import shoal.core.prefix.PageHashes;
+import shoal.core.prefix.PrefixHeader;
+import shoal.core.prefix.PrefixMessage;
+import shoal.core.prefix.StateKind;
 
 /** Writes a spare's mirrors from its KV backups, as their pages arrive. One event loop, and one worker for the files. */
 final class KvMirrorWriter {

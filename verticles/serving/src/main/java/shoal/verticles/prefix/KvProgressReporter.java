@@ -5,7 +5,7 @@ import io.vertx.core.Vertx;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
-import shoal.codec.prefix.KvMessage;
+import shoal.core.prefix.KvMessage;
 import shoal.verticles.peer.FrameStream;
 
 /** Tells a coordinator each second whether the work on its request has advanced, since its deadlines count from that. Any thread may report. */

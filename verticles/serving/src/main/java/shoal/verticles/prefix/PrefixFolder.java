@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import shoal.bridge.prefix.DamagedPrefixException;
-import shoal.bridge.prefix.PrefixFile;
+import shoal.engine.prefix.DamagedPrefixException;
+import shoal.engine.prefix.PrefixFile;
 import shoal.verticles.disk.BusyFiles;
 import shoal.verticles.prefix.PrefixStore.Entry;
 

@@ -12,20 +12,20 @@ import java.util.function.Consumer;
 import java.util.function.DoubleFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.PromptSource;
+import shoal.engine.generate.PromptSource;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Stage;
-import shoal.bridge.prefix.PrefillReader;
-import shoal.bridge.prefix.PrefillReceiver;
-import shoal.bridge.prefix.PrefixStates;
+import shoal.engine.model.Stage;
+import shoal.engine.prefix.PrefillReader;
+import shoal.engine.prefix.PrefillReceiver;
+import shoal.engine.prefix.PrefixStates;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.MalformedException;
-import shoal.codec.prefix.PrefillChoice;
-import shoal.codec.prefix.PrefillMessage;
-import shoal.codec.prefix.StateKind;
+import shoal.core.prefix.PrefillChoice;
+import shoal.core.prefix.PrefillMessage;
+import shoal.core.prefix.StateKind;
 import shoal.verticles.peer.PeerConnection;
 
 /** Has another machine prefill a prompt, if that is measured to be faster. Whatever goes wrong, the prompt is prefilled here instead. */

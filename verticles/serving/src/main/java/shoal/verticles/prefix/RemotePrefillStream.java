@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import shoal.codec.base.Bounds;
-import shoal.codec.prefix.PrefillMessage;
+import shoal.core.prefix.PrefillMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;

@@ -3,7 +3,7 @@ package shoal.verticles.shardloader;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.ModelFile;
+import shoal.engine.model.ModelFile;
 import shoal.codec.base.ByteRange;
 import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertRegistry;

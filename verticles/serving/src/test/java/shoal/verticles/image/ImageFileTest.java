@@ -18,7 +18,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
-import shoal.bridge.vision.Pixels;
+import shoal.engine.vision.Pixels;
 import shoal.codec.base.LinkText;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.environment.Environment;

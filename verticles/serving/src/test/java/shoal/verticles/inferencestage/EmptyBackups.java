@@ -1,6 +1,6 @@
 package shoal.verticles.inferencestage;
 
-import shoal.bridge.prefix.SpareKvBackups;
+import shoal.engine.prefix.SpareKvBackups;
 
 /** Gives the tests of other packages a spare's real store. */
 public final class EmptyBackups {

@@ -34,18 +34,18 @@ import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.KeyValuePages;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.model.Batch;
-import shoal.bridge.model.ModelFile;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.model.Batch;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.Stage;
+import shoal.engine.model.StageSettings;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.prefix.KvBackupIndex;
-import shoal.codec.prefix.KvBackupSource;
-import shoal.codec.prefix.KvMessage;
+import shoal.core.prefix.KvBackupIndex;
+import shoal.core.prefix.KvBackupSource;
+import shoal.core.prefix.KvMessage;
 import shoal.verticles.TinyModels;
 
 /** What a node that stands by keeps of another one's keys and values, and what it refuses. */

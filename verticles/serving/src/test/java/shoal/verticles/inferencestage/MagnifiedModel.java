@@ -4,7 +4,7 @@ import static java.lang.foreign.ValueLayout.JAVA_SHORT_UNALIGNED;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
-import shoal.bridge.model.TensorSource;
+import shoal.engine.model.TensorSource;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.TensorInfo;
 

@@ -1,6 +1,6 @@
 package shoal.verticles.inferencestage;
 
-import shoal.codec.pipeline.SchedulerRequest;
+import shoal.core.scheduling.SchedulerRequest;
 
 import shoal.codec.wire.BatchFrame;
 
@@ -21,10 +21,10 @@ import java.util.Set;
 import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.PromptLookup;
-import shoal.bridge.model.Stage;
-import shoal.bridge.model.sampling.TokenHistory;
-import shoal.bridge.model.text.Tokenizer;
+import shoal.engine.generate.PromptLookup;
+import shoal.engine.model.Stage;
+import shoal.engine.sampling.TokenHistory;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Epoch;
@@ -32,12 +32,12 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.codec.pipeline.CopiedPages;
-import shoal.codec.pipeline.Scheduler;
-import shoal.codec.pipeline.SchedulerEffect;
-import shoal.codec.pipeline.SchedulerInput;
-import shoal.codec.pipeline.StageTraits;
-import shoal.codec.prefix.KvMessage;
+import shoal.core.scheduling.CopiedPages;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.scheduling.SchedulerEffect;
+import shoal.core.scheduling.SchedulerInput;
+import shoal.core.scheduling.StageTraits;
+import shoal.core.prefix.KvMessage;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.ErrorCode;

@@ -8,8 +8,8 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.models.ModelFiles;
-import shoal.codec.models.SharePlanner;
+import shoal.core.models.ModelFiles;
+import shoal.core.models.SharePlanner;
 
 final class DistributedPullTest {
     private static final List<LayerRange> UNITS = List.of(

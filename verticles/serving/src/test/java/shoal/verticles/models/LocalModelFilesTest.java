@@ -13,7 +13,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.codec.member.Charter;
+import shoal.core.member.Charter;
 import shoal.codec.metainfo.BlockHasher;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.LocalSwarmRecords;

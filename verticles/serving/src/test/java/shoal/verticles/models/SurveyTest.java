@@ -8,12 +8,12 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.Member;
-import shoal.codec.models.DiskReport;
-import shoal.codec.models.ModelFiles;
-import shoal.codec.models.ModelList;
-import shoal.codec.models.Survey;
-import shoal.codec.swarm.Bitfield;
+import shoal.core.member.Member;
+import shoal.core.models.DiskReport;
+import shoal.core.models.ModelFiles;
+import shoal.core.models.ModelList;
+import shoal.core.models.Survey;
+import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.Right;
 
 class SurveyTest {

@@ -16,7 +16,7 @@ import java.util.function.Function;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
-import shoal.codec.swarm.RateLimit;
+import shoal.core.swarm.RateLimit;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.bittorrent.HashLayers;
+import shoal.core.bittorrent.HashLayers;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.MerkleTree;
 import shoal.codec.metainfo.Metainfo;

@@ -11,7 +11,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.ByteWriter;
-import shoal.codec.bittorrent.PeerMessage;
+import shoal.core.bittorrent.PeerMessage;
 import shoal.verticles.driver.StateMachineDriver;
 
 /**

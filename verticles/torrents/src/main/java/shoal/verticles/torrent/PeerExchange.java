@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.base.Throttle;
-import shoal.codec.bittorrent.PexMessage;
+import shoal.core.bittorrent.PexMessage;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.Hearsay;
 

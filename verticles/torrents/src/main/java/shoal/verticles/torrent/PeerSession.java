@@ -5,10 +5,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.MalformedException;
-import shoal.codec.bittorrent.ExtensionHandshake;
-import shoal.codec.bittorrent.MetadataMessage;
-import shoal.codec.bittorrent.PeerMessage;
-import shoal.codec.bittorrent.PeerMessage.Signal;
+import shoal.core.bittorrent.ExtensionHandshake;
+import shoal.core.bittorrent.MetadataMessage;
+import shoal.core.bittorrent.PeerMessage;
+import shoal.core.bittorrent.PeerMessage.Signal;
 import shoal.codec.metainfo.TorrentInfo;
 import shoal.verticles.torrent.spi.ByteStream;
 

@@ -19,7 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.Hash256;
-import shoal.codec.bittorrent.PeerMessage;
+import shoal.core.bittorrent.PeerMessage;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentInfo;

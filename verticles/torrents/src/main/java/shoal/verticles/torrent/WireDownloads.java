@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import shoal.codec.base.MalformedException;
-import shoal.codec.bittorrent.FileSpan;
-import shoal.codec.bittorrent.PeerMessage;
-import shoal.codec.bittorrent.PeerMessage.Block;
+import shoal.core.bittorrent.FileSpan;
+import shoal.core.bittorrent.PeerMessage;
+import shoal.core.bittorrent.PeerMessage.Block;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.peer.TorrentPeerSink;
 

@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.metainfo.Bencode;
-import shoal.codec.tracker.AnnounceEvent;
-import shoal.codec.tracker.Tracker;
-import shoal.codec.tracker.TrackerQuery;
+import shoal.core.tracker.AnnounceEvent;
+import shoal.core.tracker.Tracker;
+import shoal.core.tracker.TrackerQuery;
 import shoal.verticles.config.Profile;
 
 /**

@@ -2,7 +2,7 @@ package shoal.verticles.tracker;
 
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.MalformedException;
-import shoal.codec.tracker.SignalRooms;
+import shoal.core.tracker.SignalRooms;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 

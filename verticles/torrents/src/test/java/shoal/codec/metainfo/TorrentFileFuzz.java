@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.bittorrent.FileSpan;
+import shoal.core.bittorrent.FileSpan;
 import shoal.verticles.fuzz.Fuzzed;
 
 /** Bencoding, .torrent files, and info dictionaries as peers send them. */

@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
-import shoal.codec.audit.AuditCodec;
-import shoal.codec.audit.AuditMessage;
+import shoal.core.audit.AuditCodec;
+import shoal.core.audit.AuditMessage;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
@@ -16,9 +16,9 @@ import shoal.codec.group.Assignment;
 import shoal.codec.group.Deal;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.prefix.PageHashes;
-import shoal.codec.prefix.PrefillMessage;
-import shoal.codec.prefix.PrefixMessage;
+import shoal.core.prefix.PageHashes;
+import shoal.core.prefix.PrefillMessage;
+import shoal.core.prefix.PrefixMessage;
 import shoal.verticles.fuzz.Fuzzed;
 
 /** The frames of a QUIC stream. The first byte chooses the stream's kind and the protocol's version. */

@@ -15,7 +15,7 @@ import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.util.List;
 import shoal.codec.base.Hash256;
-import shoal.codec.relay.Mark;
+import shoal.core.relay.Mark;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.fuzz.Fuzzed;

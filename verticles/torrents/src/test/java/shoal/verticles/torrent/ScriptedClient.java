@@ -15,13 +15,13 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
-import shoal.codec.bittorrent.ExtensionHandshake;
-import shoal.codec.bittorrent.MetadataMessage;
-import shoal.codec.bittorrent.PeerDecoder;
-import shoal.codec.bittorrent.PeerEncoder;
-import shoal.codec.bittorrent.PeerMessage;
-import shoal.codec.bittorrent.PeerMessage.Block;
-import shoal.codec.bittorrent.PeerMessage.Signal;
+import shoal.core.bittorrent.ExtensionHandshake;
+import shoal.core.bittorrent.MetadataMessage;
+import shoal.core.bittorrent.PeerDecoder;
+import shoal.core.bittorrent.PeerEncoder;
+import shoal.core.bittorrent.PeerMessage;
+import shoal.core.bittorrent.PeerMessage.Block;
+import shoal.core.bittorrent.PeerMessage.Signal;
 import shoal.codec.metainfo.TorrentInfo;
 
 /** A v1 seeder on blocking sockets, which misbehaves as a test tells it to. */

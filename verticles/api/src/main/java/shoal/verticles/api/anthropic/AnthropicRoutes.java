@@ -4,7 +4,7 @@ import io.vertx.core.Future;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.function.Predicate;
-import shoal.codec.residency.ModelCard;
+import shoal.core.lifecycle.ModelCard;
 import shoal.verticles.api.generation.ChatRequestParser;
 import shoal.verticles.api.generation.GenerationRequest;
 import shoal.verticles.api.generation.GenerationService;

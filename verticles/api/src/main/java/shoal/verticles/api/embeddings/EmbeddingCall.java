@@ -2,7 +2,7 @@ package shoal.verticles.api.embeddings;
 
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.models.ModelFacts;
+import shoal.core.models.ModelFacts;
 import shoal.verticles.api.http.RequestFootprint;
 import shoal.verticles.bus.JobMessage;
 import tools.jackson.databind.JsonNode;

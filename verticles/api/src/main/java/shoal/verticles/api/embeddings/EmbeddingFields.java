@@ -3,7 +3,7 @@ package shoal.verticles.api.embeddings;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.Pooling;
+import shoal.engine.model.Pooling;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFields;

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
-import shoal.bridge.model.Pooling;
+import shoal.engine.model.Pooling;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.bus.JobMessage;

@@ -16,7 +16,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.Member;
+import shoal.core.member.Member;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;

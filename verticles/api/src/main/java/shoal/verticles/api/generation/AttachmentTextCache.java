@@ -12,7 +12,7 @@ import java.util.List;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.JsonResponses;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.verticles.bus.JobMessage;
 
 /** One of a request's {@code n} completions. It gathers the coordinator's events into blocks, and reports each step to the {@link ResponseWriter}. */

@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.SequencedSet;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiException;
 
 /**

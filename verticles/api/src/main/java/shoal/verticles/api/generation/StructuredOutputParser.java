@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
+import shoal.codec.text.grammar.JsonSchemaGrammar;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestWarnings;

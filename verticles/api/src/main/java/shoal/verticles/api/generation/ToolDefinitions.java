@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.codec.text.reply.ToolChoice;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ClasspathResources;
 import shoal.verticles.api.http.FieldSupportTable;

@@ -1,7 +1,7 @@
 package shoal.verticles.api.http;
 
 import org.jspecify.annotations.Nullable;
-import shoal.codec.residency.RequestStatus;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.verticles.bus.JobMessage;
 
 /** An error with which a request is answered. Types and codes are OpenAI's; an {@link ErrorFormat} writes them for a client. */

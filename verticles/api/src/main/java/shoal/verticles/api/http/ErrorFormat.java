@@ -1,6 +1,6 @@
 package shoal.verticles.api.http;
 
-import shoal.codec.residency.RequestStatus;
+import shoal.core.lifecycle.RequestStatus;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Writes an error as one vendor's clients read it. */

@@ -11,7 +11,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
-import shoal.codec.people.Secrets;
+import shoal.core.people.Secrets;
 import shoal.verticles.config.Profile;
 
 /** Decides which requests are allowed: by the Host header, and by a web page's origin. */

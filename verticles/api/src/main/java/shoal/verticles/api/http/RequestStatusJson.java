@@ -3,7 +3,7 @@ package shoal.verticles.api.http;
 import java.util.Locale;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.residency.RequestStatus;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.verticles.order.ModelLoad;
 import shoal.verticles.order.OrderCodec;
 import tools.jackson.databind.JsonNode;

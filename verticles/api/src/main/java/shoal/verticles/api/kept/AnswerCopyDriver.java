@@ -15,9 +15,9 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.kept.AnswerCopyEffect;
-import shoal.codec.kept.AnswerCopyInput;
-import shoal.codec.kept.AnswerReplicationReply;
+import shoal.core.kept.AnswerCopyEffect;
+import shoal.core.kept.AnswerCopyInput;
+import shoal.core.kept.AnswerReplicationReply;
 import shoal.verticles.driver.EffectLoop;
 import shoal.verticles.driver.StateMachineDriver;
 

@@ -1,8 +1,8 @@
 package shoal.verticles.api.kept;
 
 import java.util.function.Predicate;
-import shoal.codec.kept.AnswerReplicationReply;
-import shoal.codec.kept.AnswerReplicationRequest;
+import shoal.core.kept.AnswerReplicationReply;
+import shoal.core.kept.AnswerReplicationRequest;
 import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;

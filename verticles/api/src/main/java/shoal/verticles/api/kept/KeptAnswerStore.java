@@ -12,7 +12,7 @@ import java.util.SequencedSet;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiException;
 
 /** The kept answers of one machine, within their budget of memory and time. */

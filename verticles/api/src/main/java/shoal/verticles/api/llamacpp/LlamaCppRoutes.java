@@ -10,7 +10,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.function.ToLongFunction;
-import shoal.codec.residency.ModelCard;
+import shoal.core.lifecycle.ModelCard;
 import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.RequestFields;

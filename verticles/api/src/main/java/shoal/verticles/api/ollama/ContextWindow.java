@@ -1,6 +1,6 @@
 package shoal.verticles.api.ollama;
 
-import shoal.codec.residency.ModelCard;
+import shoal.core.lifecycle.ModelCard;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import shoal.verticles.api.http.RequestWarnings;

@@ -10,7 +10,7 @@ import io.vertx.core.Handler;
 import io.vertx.ext.web.Router;
 import io.vertx.ext.web.RoutingContext;
 import java.util.List;
-import shoal.codec.residency.ModelCard;
+import shoal.core.lifecycle.ModelCard;
 import shoal.verticles.api.generation.GenerationService;
 import shoal.verticles.api.generation.InfillParamsParser;
 import shoal.verticles.api.http.ApiException;

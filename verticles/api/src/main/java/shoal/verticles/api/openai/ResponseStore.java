@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiException;
 
 /**

@@ -5,7 +5,7 @@ import io.vertx.ext.web.RoutingContext;
 import java.security.SecureRandom;
 import java.util.HashMap;
 import java.util.Map;
-import shoal.codec.tracker.SignalRooms;
+import shoal.core.tracker.SignalRooms;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.KeepAliveTimer;

@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.residency.RequestStatus;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.JobMessage;
 

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.residency.RequestStatus;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.membership.LocalSwarmRecords;

@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import shoal.codec.residency.Demand;
+import shoal.core.lifecycle.Demand;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestFields;
 import tools.jackson.databind.JsonNode;

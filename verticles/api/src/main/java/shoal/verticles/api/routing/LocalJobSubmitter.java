@@ -13,7 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.residency.ModelCard;
+import shoal.core.lifecycle.ModelCard;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiMetrics;

@@ -1,11 +1,11 @@
 package shoal.verticles.api.routing;
 
 import java.util.List;
-import shoal.codec.member.Member;
-import shoal.codec.models.ModelFacts;
-import shoal.codec.residency.CoordinatorCard;
-import shoal.codec.residency.ModelCard;
-import shoal.codec.residency.SwarmPicture;
+import shoal.core.member.Member;
+import shoal.core.models.ModelFacts;
+import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.ModelCard;
+import shoal.core.lifecycle.SwarmPicture;
 import shoal.codec.wire.Duty;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.JsonResponses;

@@ -9,7 +9,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.people.Person;
+import shoal.core.people.Person;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.bus.JobMessage;
 import shoal.verticles.membership.PeopleRecord;

@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.codec.residency.RequestStatus;
+import shoal.core.lifecycle.RequestStatus;
 import shoal.codec.wire.Frame;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
 import shoal.verticles.api.http.JsonResponses;

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.bridge.model.text.grammar.JsonSchemaGrammar;
+import shoal.codec.text.grammar.JsonSchemaGrammar;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.RequestWarnings;
 import tools.jackson.databind.json.JsonMapper;

@@ -9,10 +9,10 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.NodeId;
-import shoal.codec.kept.AnswerCopy;
-import shoal.codec.kept.AnswerCopyInput;
-import shoal.codec.kept.AnswerRequestContext;
-import shoal.codec.kept.AnswerTranscript;
+import shoal.core.kept.AnswerCopy;
+import shoal.core.kept.AnswerCopyInput;
+import shoal.core.kept.AnswerRequestContext;
+import shoal.core.kept.AnswerTranscript;
 import shoal.verticles.api.http.ApiException;
 
 final class KeptAnswerStoreTest {

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import shoal.bridge.model.text.ChatTemplate;
+import shoal.codec.text.ChatTemplate;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.FieldSupportTable;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.codec.people.Person;
+import shoal.core.people.Person;
 import shoal.verticles.api.http.ApiException;
 
 final class ResponseStoreTest {

@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import shoal.codec.base.Hash256;
-import shoal.codec.models.ModelFiles;
-import shoal.codec.people.Person;
+import shoal.core.models.ModelFiles;
+import shoal.core.people.Person;
 import shoal.codec.wire.Overlays;
 import shoal.verticles.api.http.ApiException;
 

@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.codec.serving.Users;
+import shoal.core.serving.Users;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Right;

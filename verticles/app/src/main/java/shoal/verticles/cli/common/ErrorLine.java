@@ -1,7 +1,7 @@
 package shoal.verticles.cli.common;
 
 import java.util.regex.Pattern;
-import shoal.codec.member.InvitationCode;
+import shoal.core.member.InvitationCode;
 import shoal.verticles.disk.MissingDisk;
 
 /** Turns a failure into the one line that the user reads. */

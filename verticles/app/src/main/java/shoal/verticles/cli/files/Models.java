@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.make.FileType;
+import shoal.engine.make.FileType;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.WebAddress;
 import shoal.codec.gguf.SplitSet;

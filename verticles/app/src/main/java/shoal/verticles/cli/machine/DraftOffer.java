@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.ModelName;
-import shoal.codec.draft.SiblingSize;
+import shoal.core.draft.SiblingSize;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.hub.ModelCatalogue;
 import shoal.verticles.hub.ModelResolver;

@@ -9,7 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.models.ModelEntry;
+import shoal.core.models.ModelEntry;
 import shoal.codec.wire.Right;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.environment.Environment;

@@ -4,10 +4,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.ChatEncoder;
-import shoal.bridge.model.text.ChatTemplate;
-import shoal.bridge.model.text.Tokenizer;
-import shoal.bridge.model.text.reply.ChatFormat;
+import shoal.codec.text.ChatEncoder;
+import shoal.codec.text.ChatTemplate;
+import shoal.codec.text.Tokenizer;
+import shoal.codec.text.reply.ChatFormat;
 import shoal.codec.base.MalformedException;
 import shoal.codec.gguf.Gguf;
 

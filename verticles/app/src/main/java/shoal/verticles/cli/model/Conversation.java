@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.jinja.TemplateException;
+import shoal.codec.text.jinja.TemplateException;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import shoal.bridge.model.text.Tokenizer;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.wire.TokenLogprob;
 
 /** Log probabilities as JSON: of the model's own distribution, before any sampling option, as OpenAI's API has them. */

@@ -23,7 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
-import shoal.codec.prefix.PrefixHeader;
+import shoal.core.prefix.PrefixHeader;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.TerminalSize;
 import shoal.verticles.config.DefaultStore;

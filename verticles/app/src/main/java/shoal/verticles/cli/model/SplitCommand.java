@@ -11,7 +11,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import shoal.bridge.vision.ProjectorNames;
+import shoal.engine.vision.ProjectorNames;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.environment.Environment;

@@ -10,7 +10,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.model.text.reply.ReplyEvent;
+import shoal.codec.text.reply.ReplyEvent;
 import shoal.codec.base.MalformedException;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.machine.ModelApiClient;

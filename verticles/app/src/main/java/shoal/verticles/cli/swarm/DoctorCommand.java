@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import shoal.bridge.gpu.GgmlProvider;
+import shoal.engine.gpu.GgmlProvider;
 import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.DeviceInfo;
 import shoal.bridge.kernel.DeviceVerdict;

@@ -12,7 +12,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Bounds;
-import shoal.codec.expert.GatekeeperTraining;
+import shoal.core.expert.GatekeeperTraining;
 import shoal.verticles.cli.common.Columns;
 import shoal.verticles.cli.common.JsonOption;
 import shoal.verticles.cli.common.TerminalSize;

@@ -17,7 +17,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.MalformedException;
-import shoal.codec.member.InvitationCode;
+import shoal.core.member.InvitationCode;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.ExitCodes;
 import shoal.verticles.cli.common.Terminal;

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.models.ModelEntry;
+import shoal.core.models.ModelEntry;
 import shoal.verticles.cli.common.ErrorLine;
 import shoal.verticles.cli.common.Terminal;
 import shoal.verticles.cli.machine.MachineStore;

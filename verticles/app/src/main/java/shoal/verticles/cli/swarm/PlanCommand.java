@@ -21,7 +21,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.ByteSize;
 import shoal.codec.base.Endpoint;
-import shoal.codec.pipeline.PlacementPlanner;
+import shoal.core.placement.PlacementPlanner;
 import shoal.verticles.cli.common.Version;
 import shoal.verticles.cli.files.Models;
 import shoal.verticles.cli.files.SecretOption;

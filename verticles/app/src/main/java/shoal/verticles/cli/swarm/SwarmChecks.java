@@ -13,7 +13,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.DhtKeys;
 import shoal.verticles.bus.ProofMessage.Proof;
 import shoal.verticles.bus.ProofMessage.ProvenFile;
 import shoal.verticles.bus.ProofMessage.ProvenHelp;

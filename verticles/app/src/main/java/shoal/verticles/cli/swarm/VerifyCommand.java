@@ -18,7 +18,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import shoal.codec.base.Endpoint;
-import shoal.codec.member.MachineNames;
+import shoal.core.member.MachineNames;
 import shoal.verticles.bus.ProofMessage.Proof;
 import shoal.verticles.bus.ProofMessage.ProvenStage;
 import shoal.verticles.cli.common.JsonOption;

@@ -10,9 +10,9 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.Demand;
-import shoal.codec.pipeline.LoadForecast;
-import shoal.codec.pipeline.Way;
+import shoal.core.placement.Demand;
+import shoal.core.placement.LoadForecast;
+import shoal.core.placement.Way;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 

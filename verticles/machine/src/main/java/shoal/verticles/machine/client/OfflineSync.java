@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.Member;
+import shoal.core.member.Member;
 import shoal.verticles.client.BlockingWait;
 import shoal.verticles.environment.Environment;
 import shoal.verticles.identity.Identity;

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.member.InvitationCode;
+import shoal.core.member.InvitationCode;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileException;
 import shoal.verticles.config.ProfileReader;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import shoal.codec.member.Charter;
+import shoal.core.member.Charter;
 import shoal.verticles.config.Profile;
 import shoal.verticles.config.ProfileReader;
 

@@ -9,18 +9,18 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.audit.AuditMessage;
-import shoal.codec.audit.Choosing;
-import shoal.codec.audit.Claim;
-import shoal.codec.audit.Evidence;
-import shoal.codec.audit.HashChain;
-import shoal.codec.audit.SignedClaim;
+import shoal.core.audit.AuditMessage;
+import shoal.core.audit.Choosing;
+import shoal.core.audit.Claim;
+import shoal.core.audit.Evidence;
+import shoal.core.audit.HashChain;
+import shoal.core.audit.SignedClaim;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
-import shoal.codec.pipeline.ReplayLog;
-import shoal.codec.serving.Pipeline;
+import shoal.core.failover.ReplayLog;
+import shoal.core.serving.Pipeline;
 import shoal.verticles.coordinator.model.ServedModel;
 
 /**

@@ -17,8 +17,8 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.expert.ExpertCounts;
 import shoal.codec.expert.ExpertId;
 import shoal.codec.expert.ExpertUse;
-import shoal.codec.serving.Engine;
-import shoal.codec.serving.Pipeline;
+import shoal.core.serving.Engine;
+import shoal.core.serving.Pipeline;
 import shoal.verticles.coordinator.nodes.CoordinatorStageStreams;
 import shoal.verticles.coordinator.state.CoordinatorDriver;
 

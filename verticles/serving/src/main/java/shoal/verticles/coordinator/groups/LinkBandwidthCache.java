@@ -6,8 +6,8 @@ import java.util.SequencedMap;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.NodeId;
-import shoal.codec.group.LinkRates;
-import shoal.codec.member.Roster;
+import shoal.core.group.LinkRates;
+import shoal.core.member.Roster;
 
 /**
  * The links' bandwidths that one machine's coordinators have had measured. They outlast a model's load and a node's absence, but not

@@ -27,7 +27,7 @@ import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.pipeline.PlacementPlanner;
+import shoal.core.placement.PlacementPlanner;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
 import shoal.verticles.peer.PeerNetwork;

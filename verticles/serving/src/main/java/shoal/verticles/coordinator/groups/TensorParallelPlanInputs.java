@@ -7,8 +7,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
-import shoal.bridge.generate.ContextMemory;
-import shoal.bridge.generate.GroupWork;
+import shoal.engine.generate.ContextMemory;
+import shoal.engine.generate.GroupWork;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.LayerRange;
@@ -16,12 +16,12 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.group.GroupQuestion;
-import shoal.codec.group.StageWork;
-import shoal.codec.pipeline.LikeSpeeds;
-import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.pipeline.SpeedWindow;
+import shoal.core.group.GroupQuestion;
+import shoal.core.group.StageWork;
+import shoal.core.placement.LikeSpeeds;
+import shoal.core.placement.LinkTimes;
+import shoal.core.placement.PlacementPlanner;
+import shoal.core.placement.SpeedWindow;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.placement.PlacementService;
@@ -47,10 +47,10 @@ record TensorParallelPlanInputs(
      * What has been learnt beyond the nodes' own word.
      *
      * @param busy why nodes have no time for groups
-     * @param paces as {@link shoal.codec.group.GroupExperience#pace}
+     * @param paces as {@link shoal.core.group.GroupExperience#pace}
      * @param exchanges as running leaders have counted them
-     * @param speeds as {@link shoal.codec.pipeline.NodeSpeeds#lone}
-     * @param promptSpeedup as {@link shoal.codec.pipeline.NodeSpeeds#promptSpeedup}
+     * @param speeds as {@link shoal.core.placement.NodeSpeeds#lone}
+     * @param promptSpeedup as {@link shoal.core.placement.NodeSpeeds#promptSpeedup}
      */
     record Lessons(
             Map<NodeId, String> busy,

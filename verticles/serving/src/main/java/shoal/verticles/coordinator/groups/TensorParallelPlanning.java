@@ -19,19 +19,19 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.ChoiceReport;
-import shoal.codec.group.Distances;
-import shoal.codec.group.GroupExperience;
+import shoal.core.group.ChoiceReport;
+import shoal.core.group.Distances;
+import shoal.core.group.GroupExperience;
 import shoal.codec.group.GroupMessage;
-import shoal.codec.group.GroupPlan;
-import shoal.codec.group.GroupPlan.Crew;
-import shoal.codec.group.GroupPlanner;
-import shoal.codec.group.GroupQuestion;
+import shoal.core.group.GroupPlan;
+import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlanner;
+import shoal.core.group.GroupQuestion;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.codec.pipeline.LinkTimes;
-import shoal.codec.pipeline.NodeSpeeds;
-import shoal.codec.pipeline.PlacementPlanner;
-import shoal.codec.serving.Pipeline;
+import shoal.core.placement.LinkTimes;
+import shoal.core.placement.NodeSpeeds;
+import shoal.core.placement.PlacementPlanner;
+import shoal.core.serving.Pipeline;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.model.ServedModel;
 import shoal.verticles.coordinator.nodes.NodeDiscovery;
@@ -71,7 +71,7 @@ public final class TensorParallelPlanning {
 
     /**
      * @param answering whether the model has requests; no link's rate is measured then
-     * @param occupation as {@link shoal.codec.pipeline.PlacementReconciler#occupation}
+     * @param occupation as {@link shoal.core.placement.PlacementReconciler#occupation}
      */
     public TensorParallelPlanning(
             PeerNetwork endpoint,

@@ -10,7 +10,7 @@ import shoal.codec.group.Assignment;
 import shoal.codec.group.Deal;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage.Standing;
-import shoal.codec.serving.Pipeline;
+import shoal.core.serving.Pipeline;
 import shoal.verticles.bus.ProofMessage;
 import shoal.verticles.bus.StatusMessage;
 import shoal.verticles.bus.StatusMessage.GroupMember.Part;

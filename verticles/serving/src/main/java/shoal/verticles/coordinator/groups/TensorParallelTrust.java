@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
-import shoal.codec.audit.Claim;
+import shoal.core.audit.Claim;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.vision.Picture;
+import shoal.engine.vision.Picture;
 import shoal.codec.command.CommandException;
 
 /**

@@ -1,6 +1,6 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.pipeline.SchedulerEffect;
+import shoal.core.scheduling.SchedulerEffect;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,23 +10,23 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.generate.LocalGenerator;
-import shoal.bridge.generate.ModelDrafter;
-import shoal.bridge.generate.Siblings;
+import shoal.engine.generate.LocalGenerator;
+import shoal.engine.generate.ModelDrafter;
+import shoal.engine.generate.Siblings;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.model.CacheSetting;
-import shoal.bridge.model.ModelFile;
-import shoal.bridge.model.StageSettings;
-import shoal.bridge.model.sampling.TokenHistory;
-import shoal.bridge.model.text.Tokenizer;
+import shoal.engine.model.CacheSetting;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.StageSettings;
+import shoal.engine.sampling.TokenHistory;
+import shoal.codec.text.Tokenizer;
 import shoal.codec.command.CommandException;
-import shoal.codec.draft.DraftPolicy;
+import shoal.core.draft.DraftPolicy;
 import shoal.codec.gguf.Gguf;
-import shoal.codec.pipeline.Scheduler;
-import shoal.codec.serving.EngineEffect;
+import shoal.core.scheduling.Scheduler;
+import shoal.core.serving.EngineEffect;
 import shoal.codec.wire.Sampling;
 import shoal.verticles.config.Profile;
 

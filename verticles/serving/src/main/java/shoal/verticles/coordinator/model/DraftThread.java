@@ -1,6 +1,6 @@
 package shoal.verticles.coordinator.model;
 
-import shoal.codec.pipeline.SchedulerEffect;
+import shoal.core.scheduling.SchedulerEffect;
 
 import java.util.HashMap;
 import java.util.List;
@@ -14,11 +14,11 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.bridge.generate.DraftAnswers;
-import shoal.bridge.model.sampling.TokenHistory;
-import shoal.bridge.model.text.Tokenizer;
-import shoal.codec.draft.Proposal;
-import shoal.codec.serving.EngineEffect;
+import shoal.engine.generate.DraftAnswers;
+import shoal.engine.sampling.TokenHistory;
+import shoal.codec.text.Tokenizer;
+import shoal.core.draft.Proposal;
+import shoal.core.serving.EngineEffect;
 
 /** Answers the scheduler's questions for drafts, away from the event loop. It owns the draft model, and has a thread only while it is asked. */
 public final class DraftThread implements AutoCloseable {

@@ -10,7 +10,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.vision.ProjectorNames;
+import shoal.engine.vision.ProjectorNames;
 import shoal.codec.command.CommandException;
 import shoal.codec.gguf.SplitSet;
 import shoal.verticles.store.GgufListing;

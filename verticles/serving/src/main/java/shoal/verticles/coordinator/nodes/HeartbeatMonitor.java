@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.codec.pipeline.Liveness;
+import shoal.core.failover.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;

@@ -23,7 +23,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.codec.command.Result;
-import shoal.codec.dht.DhtKeys;
+import shoal.core.dht.DhtKeys;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;

@@ -12,10 +12,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.NodeId;
-import shoal.codec.prefix.KvMessage;
-import shoal.codec.prefix.PrefixMessage;
-import shoal.codec.serving.EngineEffect;
-import shoal.codec.serving.EngineInput;
+import shoal.core.prefix.KvMessage;
+import shoal.core.prefix.PrefixMessage;
+import shoal.core.serving.EngineEffect;
+import shoal.core.serving.EngineInput;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -64,7 +64,7 @@ public final class QuicKvTransport {
                 .forEach(node -> node.ask(StreamKind.PREFIX, purge, Duration.ofMinutes(1)));
     }
 
-    /** As {@link shoal.codec.serving.Surroundings#lenders}. */
+    /** As {@link shoal.core.serving.Surroundings#lenders}. */
     public List<NodeId> lenders() {
         return connected.values().stream()
                 .filter(node -> node.is(Role.NODE)

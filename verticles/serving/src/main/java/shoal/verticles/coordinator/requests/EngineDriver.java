@@ -1,6 +1,6 @@
 package shoal.verticles.coordinator.requests;
 
-import shoal.codec.pipeline.SchedulerInput;
+import shoal.core.scheduling.SchedulerInput;
 
 import shoal.codec.wire.ExpertFrame;
 
@@ -15,13 +15,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import shoal.codec.base.NodeId;
-import shoal.codec.draft.Proposal;
-import shoal.codec.serving.CheckOutcome;
-import shoal.codec.serving.Engine;
-import shoal.codec.serving.EngineEffect;
-import shoal.codec.serving.EngineInput;
-import shoal.codec.serving.Request;
-import shoal.codec.serving.RequestEvent;
+import shoal.core.draft.Proposal;
+import shoal.core.serving.CheckOutcome;
+import shoal.core.serving.Engine;
+import shoal.core.serving.EngineEffect;
+import shoal.core.serving.EngineInput;
+import shoal.core.serving.Request;
+import shoal.core.serving.RequestEvent;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.coordinator.audits.Audits;
 import shoal.verticles.coordinator.experts.ExpertPrediction;

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
-import shoal.bridge.vision.Picture;
-import shoal.bridge.vision.TokenGrid;
+import shoal.engine.vision.Picture;
+import shoal.engine.vision.TokenGrid;
 import shoal.codec.base.Hash256;
 
 final class ImageEmbeddingCacheTest {

@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import shoal.bridge.model.ModelFile;
-import shoal.bridge.model.ModelLayout;
-import shoal.bridge.model.arch.Architectures;
+import shoal.engine.model.ModelFile;
+import shoal.engine.model.ModelLayout;
+import shoal.engine.arch.Architectures;
 import shoal.codec.base.LayerRange;
 import shoal.verticles.TinyModels;
 

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.codec.text.reply.ToolChoice;
 import shoal.codec.base.Hash256;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.GgufReader;

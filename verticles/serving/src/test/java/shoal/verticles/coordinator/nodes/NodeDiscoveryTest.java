@@ -27,7 +27,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.codec.command.Result;
-import shoal.codec.pipeline.Liveness;
+import shoal.core.failover.Liveness;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;

@@ -10,7 +10,7 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
-import shoal.bridge.model.text.reply.ToolChoice;
+import shoal.codec.text.reply.ToolChoice;
 import shoal.verticles.bus.JobMessage;
 
 class ChatTruncationPointsTest {

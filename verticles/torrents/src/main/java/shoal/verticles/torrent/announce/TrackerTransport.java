@@ -3,8 +3,8 @@ package shoal.verticles.torrent.announce;
 import io.vertx.core.Future;
 import java.net.URI;
 import shoal.codec.base.PeerAddress;
-import shoal.codec.tracker.AnnounceReply;
-import shoal.codec.tracker.AnnounceRequest;
+import shoal.core.tracker.AnnounceReply;
+import shoal.core.tracker.AnnounceRequest;
 import shoal.verticles.torrent.spi.Hearsay;
 
 /** Carries one announce to a tracker. */

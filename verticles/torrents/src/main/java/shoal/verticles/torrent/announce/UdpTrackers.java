@@ -13,9 +13,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
-import shoal.codec.tracker.AnnounceReply;
-import shoal.codec.tracker.AnnounceRequest;
-import shoal.codec.tracker.UdpAnnounce;
+import shoal.core.tracker.AnnounceReply;
+import shoal.core.tracker.AnnounceRequest;
+import shoal.core.tracker.UdpAnnounce;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.udp.UdpSocket;
 

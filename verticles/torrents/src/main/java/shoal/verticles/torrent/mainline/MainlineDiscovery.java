@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash160;
 import shoal.codec.base.PeerAddress;
-import shoal.codec.mainline.MainlineNode;
+import shoal.core.mainline.MainlineNode;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.Announcement;
 import shoal.verticles.torrent.spi.Discovery;

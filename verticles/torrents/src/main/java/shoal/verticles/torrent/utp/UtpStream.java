@@ -9,8 +9,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.PeerAddress;
-import shoal.codec.utp.UtpConnection;
-import shoal.codec.utp.UtpPacket;
+import shoal.core.utp.UtpConnection;
+import shoal.core.utp.UtpPacket;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.torrent.spi.ByteStream;
 

@@ -11,7 +11,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.prefix.PrefillMessage;
+import shoal.core.prefix.PrefillMessage;
 import shoal.codec.wire.Frame;
 import shoal.verticles.peer.FrameStream;
 import tools.jackson.databind.JsonNode;

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.ByteWriter;
 import shoal.codec.base.Endpoint;
-import shoal.codec.utp.UtpPacket;
+import shoal.core.utp.UtpPacket;
 import shoal.verticles.torrent.spi.ByteStream;
 import shoal.verticles.torrent.udp.UdpSocket;
 

@@ -1,5 +1,0 @@
-/** A node of BitTorrent's Mainline DHT (BEP 5, 32, 42, 43, 44). Start at {@code MainlineNode}. */
-@NullMarked
-package shoal.codec.mainline;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Kept prefixes and remote prefill: the file's header, the messages, and the choices (docs/internals/FORMATS.md). Start at {@code PrefixChoice}. */
-@NullMarked
-package shoal.codec.prefix;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Decides how packets get through routers: which path a link takes, how a registration is kept, and what a relay passes on. Start at {@code PathChoice}. */
-@NullMarked
-package shoal.codec.relay;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** A seeded world in virtual time, in which machines meet under faults. For tests and {@code bench} only; knows no protocol. Start at {@code Simulation}. */
-@NullMarked
-package shoal.codec.sim;
-
-import org.jspecify.annotations.NullMarked;

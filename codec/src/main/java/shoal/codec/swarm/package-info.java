@@ -1,5 +1,0 @@
-/** Piece selection and upload scheduling, without bytes, hashes, disk or sockets. Start at {@code Download} and {@code UploadScheduler}. */
-@NullMarked
-package shoal.codec.swarm;
-
-import org.jspecify.annotations.NullMarked;

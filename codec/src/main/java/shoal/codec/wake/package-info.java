@@ -1,5 +1,0 @@
-/** When a coordinator has sleeping machines woken. Start at {@code Waking}. */
-@NullMarked
-package shoal.codec.wake;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Converts a Hugging Face checkpoint (config.json, a tokenizer, safetensors) to a GGUF file. It reads data only and runs no code. Start at {@code ModelConverter}. */
-@NullMarked
-package shoal.bridge.convert;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Splits a model's reply into text, thoughts and tool calls. */
-@NullMarked
-package shoal.bridge.model.text.reply;
-
-import org.jspecify.annotations.NullMarked;

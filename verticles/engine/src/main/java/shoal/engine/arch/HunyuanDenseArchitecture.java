@@ -1,0 +1,37 @@
+package shoal.engine.arch;
+
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.StageProgram;
+import shoal.engine.model.Architecture;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.Weights;
+import shoal.codec.base.LayerRange;
+
+/** Dense Hunyuan: queries and keys are normalised after the rope. */
+final class HunyuanDenseArchitecture implements Architecture {
+    @Override
+    public String name() {
+        return "hunyuan-dense";
+    }
+
+    @Override
+    public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
+        var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
+        RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
+        stage.embed();
+        for (Layer layer : stage.layers()) {
+            layer.norm("attn_norm");
+            layer.project();
+            layer.rope(rope);
+            layer.normHeads();
+            layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
+            layer.addDelta();
+            layer.norm("ffn_norm");
+            layer.gated(Op.Gating.SILU);
+            layer.addDelta();
+        }
+        stage.head();
+        return stage.build();
+    }
+}

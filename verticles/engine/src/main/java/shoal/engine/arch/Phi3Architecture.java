@@ -1,0 +1,39 @@
+package shoal.engine.arch;
+
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.StageProgram;
+import shoal.engine.model.Architecture;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.Weights;
+import shoal.codec.base.LayerRange;
+
+/**
+ * Phi 3 and 4: fused matrices; LongRoPE has long and short factors, taken by the context length.
+ */
+final class Phi3Architecture implements Architecture {
+    @Override
+    public String name() {
+        return "phi3";
+    }
+
+    @Override
+    public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
+        RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
+        var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
+        stage.embed();
+        for (Layer layer : stage.layers()) {
+            layer.norm("attn_norm");
+            layer.project();
+            layer.rope(rope);
+            layer.attend(new Op.Scores(
+                    StageBlocks.usualScale(config), weights.corrections().window(), 0, null));
+            layer.addDelta();
+            layer.norm("ffn_norm");
+            layer.gatedFused(Op.Gating.SILU);
+            layer.addDelta();
+        }
+        stage.head();
+        return stage.build();
+    }
+}

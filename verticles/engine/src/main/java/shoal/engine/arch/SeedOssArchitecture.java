@@ -1,0 +1,36 @@
+package shoal.engine.arch;
+
+import shoal.bridge.kernel.Op;
+import shoal.bridge.kernel.RopeTable;
+import shoal.bridge.kernel.StageProgram;
+import shoal.engine.model.Architecture;
+import shoal.engine.model.ModelConfig;
+import shoal.engine.model.Weights;
+import shoal.codec.base.LayerRange;
+
+/** Seed-OSS: Qwen 2's layers, with another name for a norm. */
+final class SeedOssArchitecture implements Architecture {
+    @Override
+    public String name() {
+        return "seed_oss";
+    }
+
+    @Override
+    public StageProgram program(ModelConfig config, LayerRange range, Weights weights, int contextLength) {
+        var stage = new StageBlocks(config, range, weights, StageBlocks.Norm.RMS);
+        RopeTable rope = Ropes.scaled(config, weights, contextLength, RopeTable.Pairing.HALVES);
+        stage.embed();
+        for (Layer layer : stage.layers()) {
+            layer.norm("attn_norm");
+            layer.project();
+            layer.rope(rope);
+            layer.attend(Op.Scores.scaled(StageBlocks.usualScale(config)));
+            layer.addDelta();
+            layer.norm("post_attention_norm");
+            layer.gated(Op.Gating.SILU);
+            layer.addDelta();
+        }
+        stage.head();
+        return stage.build();
+    }
+}

@@ -1,0 +1,5 @@
+/** Moves what a model remembers of a prompt between sequences, prefix files and the blocks of a remote prefill. Start at {@code PrefixView} and {@code PrefillReader}. */
+@NullMarked
+package shoal.engine.prefix;
+
+import org.jspecify.annotations.NullMarked;
