@@ -1,6 +1,6 @@
 /*
  * Attention over pages of 16 positions: AttentionBlock.java says what a block is, HostSequence.java how keys and values lie in pages,
- * SumOrder.java in which order is added. Positions lie in lanes for scores, a head's values for the sums over positions.
+ * ReductionOrder.java in which order is added. Positions lie in lanes for scores, a head's values for the sums over positions.
  */
 #include "blocks.h"
 #include "exponential.h"

@@ -40,7 +40,7 @@ EXPORT void shoal_pack(int32_t level, int32_t layout, const float *x, int32_t wi
 EXPORT int64_t shoal_scratch_bytes(int32_t columns);
 
 /*
- * out[t * out_stride + r] = row r of w times row t of x, for r below rows and t below tokens, in the order of SumOrder.java.
+ * out[t * out_stride + r] = row r of w times row t of x, for r below rows and t below tokens, in the order of ReductionOrder.java.
  * type: as GGUF numbers it. x: what shoal_pack made; for types without blocks the F32 rows themselves. scratch: aligned to 64 bytes.
  * Returns 0, or 1 if that level has no kernel for the type.
  */
@@ -63,7 +63,7 @@ enum { INT8_SEGMENT = 512, INT8_QUERY_BYTES = 384, INT8_PARTIAL_BYTES = 128 };
 EXPORT int64_t shoal_attend_bytes(int32_t cache, int32_t size, int32_t queries, int32_t positions);
 
 /*
- * What AttentionBlock.java says, in the order of SumOrder.java. pages: addresses of those from the first
+ * What AttentionBlock.java says, in the order of ReductionOrder.java. pages: addresses of those from the first
  * position on that is seen; keys, values: where the head's lie in each. queries, out: where the first query's begin. size: a multiple
  * of 16. sinks: of the first head, or null. scratch: aligned to 64 bytes. Returns 0, or 1 if there is no such cache.
  * With another phase than ATTEND_ALL, it does only the part from..to-1 of that. shared: as large as scratch, and the same for all parts.
@@ -86,7 +86,7 @@ enum { GATE_SILU, GATE_GELU, GATE_CLAMPED_SILU };
 /* gates[i] = the gating of gates[i] and up[i], for i below count, to the bits of Exponential.java. */
 EXPORT void shoal_gate(int32_t level, int32_t gating, float *gates, const float *up, int32_t count);
 
-/* In the order of SumOrder.java. */
+/* In the order of ReductionOrder.java. */
 EXPORT float shoal_sum_of_squares(int32_t level, const float *values, int32_t count);
 
 /* What shoal_map computes; ElementMap.java has the formulas. */

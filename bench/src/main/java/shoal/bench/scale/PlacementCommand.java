@@ -18,7 +18,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.gguf.LayerWeights;
 import shoal.core.placement.CutCosts;
-import shoal.core.placement.Fitting;
+import shoal.core.placement.ContextFitting;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.PlacementPlan;
 import shoal.core.placement.PlacementPlanner;
@@ -48,7 +48,7 @@ public final class PlacementCommand extends BenchCommand {
         var report = new Report("placement", Machine.described());
         for (int count : machines) {
             for (int sequences : List.of(1, 16)) {
-                Fitting fitting = Fitting.dense(List.of(cut(count, sequences)));
+                ContextFitting fitting = ContextFitting.dense(List.of(cut(count, sequences)));
                 long begun = System.nanoTime();
                 PlacementPlan plan = fitting.roomy(fitting.placeFirst()).plan();
                 report.row(
@@ -67,7 +67,7 @@ public final class PlacementCommand extends BenchCommand {
         return report;
     }
 
-    private static Fitting.Cut cut(int count, int sequences) {
+    private static ContextFitting.Cut cut(int count, int sequences) {
         var random = new SplittableRandom(count);
         List<LayerRange> layers = IntStream.range(0, LAYERS)
                 .mapToObj(layer -> new LayerRange(layer, layer))
@@ -81,7 +81,7 @@ public final class PlacementCommand extends BenchCommand {
                         Collections.nCopies(LAYERS, Math.round(LAYER_BYTES / random.nextDouble(15, 50))),
                         PlacementPlanner.Doubt.NONE))
                 .toList();
-        return new Fitting.Cut(
+        return new ContextFitting.Cut(
                 layers.stream()
                         .map(layer -> new LayerWeights.Part(layer, LAYER_BYTES, LAYER_BYTES))
                         .toList(),

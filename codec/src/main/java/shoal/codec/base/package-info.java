@@ -1,4 +1,4 @@
-/** Ids and bytes that all other packages speak of. Knows no protocol. Start at {@code Machine} and {@code ByteCursor}. */
+/** Ids and bytes that all other packages speak of. Knows no protocol. Start at {@code StateMachine} and {@code ByteCursor}. */
 @NullMarked
 package shoal.codec.base;
 

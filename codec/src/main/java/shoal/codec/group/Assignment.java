@@ -21,7 +21,7 @@ public record Assignment(
         long size,
         LayerRange layers,
         List<Contact> members,
-        Deal deal,
+        RowShares deal,
         boolean forced,
         Serves serves) {
     public static final int MAX_NAME_BYTES = 255;
@@ -40,7 +40,7 @@ public record Assignment(
 
     /** A group for all steps. */
     public Assignment(
-            Hash256 file, String name, long size, LayerRange layers, List<Contact> members, Deal deal, boolean forced) {
+            Hash256 file, String name, long size, LayerRange layers, List<Contact> members, RowShares deal, boolean forced) {
         this(file, name, size, layers, members, deal, forced, Serves.ALL);
     }
 

@@ -57,7 +57,7 @@ public final class Balance {
      */
     public record Sample(Division division, List<Long> memberNanos, long nanos, long aloneNanos, int size) {}
 
-    private final Deal deal;
+    private final RowShares deal;
     private final Tempo tempo;
     private final boolean forced;
     private final double[] shares;
@@ -84,7 +84,7 @@ public final class Balance {
     private record Judged(double nanos, double aloneNanos) {}
 
     /** @param forced whether helpers take part in every batch, however slow they are */
-    public Balance(Deal deal, Tempo tempo, boolean forced) {
+    public Balance(RowShares deal, Tempo tempo, boolean forced) {
         this.deal = deal;
         this.tempo = tempo;
         this.forced = forced;
@@ -222,8 +222,8 @@ public final class Balance {
         }
         for (int rank = 1; rank < rates.length; rank++) {
             if (division.takesPart(rank)) {
-                Deal.Share share = deal.share(rank);
-                shares[rank] += tempo.step() * (Deal.WHOLE * rates[rank] / all - shares[rank]);
+                RowShares.Share share = deal.share(rank);
+                shares[rank] += tempo.step() * (RowShares.WHOLE * rates[rank] / all - shares[rank]);
                 double least = LEAST_OF_PLANNED * share.planned();
                 shares[rank] = Math.clamp(shares[rank], forced ? least : 0, share.held());
                 if (shares[rank] < least) {

@@ -4,14 +4,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntFunction;
 import shoal.codec.base.Bounds;
-import shoal.codec.group.Deal.Span;
+import shoal.codec.group.RowShares.Span;
 
 /**
  * How a batch is divided at one time. Each member derives all members' rows from it, so messages need not name any.
  *
  * @param used each helper's share, in the order of the deal; 0 if it sits out
  */
-public record Division(Deal deal, List<Integer> used) {
+public record Division(RowShares deal, List<Integer> used) {
     public Division {
         used = List.copyOf(used);
         Bounds.requireRange(
@@ -23,13 +23,13 @@ public record Division(Deal deal, List<Integer> used) {
     }
 
     /** The leader computes everything. */
-    public static Division alone(Deal deal) {
+    public static Division alone(RowShares deal) {
         return new Division(deal, deal.shares().stream().map(_ -> 0).toList());
     }
 
-    public static Division asPlanned(Deal deal) {
+    public static Division asPlanned(RowShares deal) {
         return new Division(
-                deal, deal.shares().stream().map(Deal.Share::planned).toList());
+                deal, deal.shares().stream().map(RowShares.Share::planned).toList());
     }
 
     public boolean takesPart(int rank) {
@@ -37,13 +37,13 @@ public record Division(Deal deal, List<Integer> used) {
     }
 
     public boolean isAlone() {
-        return share(0) == Deal.WHOLE;
+        return share(0) == RowShares.WHOLE;
     }
 
     public int share(int rank) {
         return rank > 0
                 ? used.get(rank - 1)
-                : Deal.WHOLE - used.stream().mapToInt(Integer::intValue).sum();
+                : RowShares.WHOLE - used.stream().mapToInt(Integer::intValue).sum();
     }
 
     /** The same, but the leader takes this helper's part. */

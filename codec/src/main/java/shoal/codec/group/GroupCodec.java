@@ -18,7 +18,7 @@ import shoal.codec.wire.Frame;
 
 /** {@link GroupMessage}s to frames and back; docs/internals/PROTOCOL.md has the layout. */
 public final class GroupCodec {
-    private static final int MAX_MEMBERS = Deal.MAX_HELPERS + 1;
+    private static final int MAX_MEMBERS = RowShares.MAX_HELPERS + 1;
     private static final long MAX_VARINT = (1L << 62) - 1;
 
     private GroupCodec() {}
@@ -106,7 +106,7 @@ public final class GroupCodec {
         out.putVarint(layers.first()).putVarint(layers.last());
     }
 
-    private static void put(ByteWriter out, Deal deal) {
+    private static void put(ByteWriter out, RowShares deal) {
         putList(out, deal.shares(), share -> out.putVarint(share.planned()).putVarint(share.held()));
     }
 
@@ -215,7 +215,7 @@ public final class GroupCodec {
                         list(
                                 in,
                                 "helpers",
-                                Deal.MAX_HELPERS,
+                                RowShares.MAX_HELPERS,
                                 () -> in.readText("trouble", GroupMessage.MAX_TEXT_BYTES)))
                 : new GroupMessage.Standing(trouble, tokens);
     }
@@ -234,12 +234,12 @@ public final class GroupCodec {
         return new LayerRange(number(in, "first layer"), number(in, "last layer"));
     }
 
-    private static Deal deal(ByteCursor in) {
-        return new Deal(list(
+    private static RowShares deal(ByteCursor in) {
+        return new RowShares(list(
                 in,
                 "shares",
-                Deal.MAX_HELPERS,
-                () -> new Deal.Share(number(in, "planned share"), number(in, "held share"))));
+                RowShares.MAX_HELPERS,
+                () -> new RowShares.Share(number(in, "planned share"), number(in, "held share"))));
     }
 
     private static <T> List<T> list(ByteCursor in, String field, int most, Supplier<T> read) {

@@ -6,7 +6,7 @@ import shoal.codec.base.Bounds;
 /**
  * What a leader has measured of its group.
  *
- * @param shares by rank, each member's share of a token at present, in parts of {@link Deal#WHOLE}
+ * @param shares by rank, each member's share of a token at present, in parts of {@link RowShares#WHOLE}
  * @param tokens by rank, how many tokens each member has computed its part of
  * @param tokenNanos the median time of the recent single tokens that the group computed; 0 if there were none
  * @param exchangeNanos the median of their exchanges, with the wait for slower members

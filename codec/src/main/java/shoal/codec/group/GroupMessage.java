@@ -83,7 +83,7 @@ public sealed interface GroupMessage {
     record Invite(
             Hash256 file,
             LayerRange layers,
-            Deal deal,
+            RowShares deal,
             int rank,
             int contextLength,
             String cacheType,
@@ -116,7 +116,7 @@ public sealed interface GroupMessage {
     record Link(Hash256 file, LayerRange layers, List<Integer> ports) implements GroupMessage {
         public Link {
             ports = List.copyOf(ports);
-            Bounds.requireRange("ports", ports.size(), 1, Deal.MAX_HELPERS);
+            Bounds.requireRange("ports", ports.size(), 1, RowShares.MAX_HELPERS);
             ports.forEach(port -> Bounds.requireRange("port", port, 0, 65_535));
         }
     }

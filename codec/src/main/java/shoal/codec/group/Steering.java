@@ -13,7 +13,7 @@ public final class Steering {
     /** The shares take this long at least, since short turns are mostly noise. */
     private static final long LEAST_NANOS = 20_000_000;
 
-    private final Deal deal;
+    private final RowShares deal;
     private final double[] shares;
 
     /** Each share's integral over the time that was steered. */
@@ -42,7 +42,7 @@ public final class Steering {
     public void turned(long[] memberNanos) {
         double mean = 0;
         for (int rank = 0; rank < shares.length; rank++) {
-            mean += (double) memberNanos[rank] * division.share(rank) / Deal.WHOLE;
+            mean += (double) memberNanos[rank] * division.share(rank) / RowShares.WHOLE;
         }
         nanos += mean;
         longestNanos = Math.max(longestNanos, mean);

@@ -1,4 +1,4 @@
-/** What the members of a tensor-parallel group tell each other, and their shares of each matrix. Start at {@code Deal}. */
+/** What the members of a tensor-parallel group tell each other, and their shares of each matrix. Start at {@code RowShares}. */
 @NullMarked
 package shoal.codec.group;
 

@@ -54,14 +54,14 @@ public final class FrameEncoder {
             case PieceFrame.Metadata metadata -> metadata.pieceLayer();
             case KvCacheFrame.Prefix prefix -> prefix.message();
             case KvCacheFrame.Prefill prefill -> prefill.message();
-            case ProxyFrame.DoorAsk ask -> ask.body();
+            case ProxyFrame.ProxiedAsk ask -> ask.body();
             case EmbeddingFrame.EncodePicture picture -> picture.rgb();
             case EmbeddingFrame.PictureVectors vectors -> vectors.values();
             case EmbeddingFrame.PictureRows rows -> rows.values();
-            case ProxyFrame.DoorBytes more -> more.bytes();
-            case ProxyFrame.DoorMessage part -> part.message();
+            case ProxyFrame.ProxiedBytes more -> more.bytes();
+            case ProxyFrame.ProxiedMessage part -> part.message();
             case BatchFrame.Audit audit -> audit.message();
-            case MembershipFrame.Residency residency -> residency.report();
+            case MembershipFrame.ModelReport residency -> residency.report();
             case BatchFrame.Group group -> group.message();
             case MembershipFrame.Records records -> records.message();
             case MembershipFrame.Delivery delivery -> delivery.message();

@@ -48,24 +48,24 @@ public sealed interface GenerationFrame extends Frame {
      *
      * @param model the root of the model that is meant, where a machine coordinates several; null or zeros for its first
      */
-    record AskDuty(@Nullable Hash256 model) implements GenerationFrame {
-        public AskDuty {
+    record AskState(@Nullable Hash256 model) implements GenerationFrame {
+        public AskState {
             model = Hash256.ZERO.equals(model) ? null : model;
         }
 
-        public AskDuty() {
+        public AskState() {
             this(null);
         }
     }
 
     /**
-     * The answer to {@link AskDuty}.
+     * The answer to {@link AskState}.
      *
      * @param model its root; zero while the coordinator has not found it
      * @param reason why requests are refused or wait; else empty
      */
-    record OnDuty(Hash256 model, Duty duty, String reason) implements GenerationFrame {
-        public OnDuty {
+    record StateReport(Hash256 model, CoordinatorState duty, String reason) implements GenerationFrame {
+        public StateReport {
             requireText("reason", reason, MAX_TEXT_BYTES);
         }
     }

@@ -65,11 +65,11 @@ final class GenerationFrameCodec implements PayloadCodec {
             case PLAN -> new GenerationFrame.Plan(c.readText("plan", GenerationFrame.Plan.MAX_BYTES));
             case ASK_SAMPLING -> new GenerationFrame.AskSampling();
             case SAMPLING_DEFAULTS -> new GenerationFrame.SamplingDefaults(readSamplingValues(c));
-            case ASK_DUTY -> new GenerationFrame.AskDuty(c.readHash("model"));
-            case ON_DUTY ->
-                new GenerationFrame.OnDuty(
+            case ASK_STATE -> new GenerationFrame.AskState(c.readHash("model"));
+            case STATE_REPORT ->
+                new GenerationFrame.StateReport(
                         c.readHash("model"),
-                        Duty.values()[(int) c.readVarint("duty", 0, Duty.values().length - 1)],
+                        CoordinatorState.values()[(int) c.readVarint("duty", 0, CoordinatorState.values().length - 1)],
                         c.readText("reason", Frame.MAX_TEXT_BYTES));
             case RESUME -> new GenerationFrame.Resume(Progress.read(c));
             case TOKEN_CONTEXT -> new GenerationFrame.TokenContext(Provenance.read(c), new SamplingState(readFloat(c, "mu")));
@@ -112,8 +112,8 @@ final class GenerationFrameCodec implements PayloadCodec {
             case GenerationFrame.AskSampling _ -> {}
             case GenerationFrame.SamplingDefaults f -> putSamplingValues(w, f.recommended());
             case GenerationFrame.AskWaiting _ -> {}
-            case GenerationFrame.AskDuty f -> w.putHash(Objects.requireNonNullElse(f.model(), Hash256.ZERO));
-            case GenerationFrame.OnDuty f ->
+            case GenerationFrame.AskState f -> w.putHash(Objects.requireNonNullElse(f.model(), Hash256.ZERO));
+            case GenerationFrame.StateReport f ->
                 w.putHash(f.model()).putByte(f.duty().ordinal()).putText(f.reason());
             case GenerationFrame.Resume f -> f.progress().write(w);
             case GenerationFrame.TokenContext f -> {

@@ -68,10 +68,10 @@ public sealed interface MembershipFrame extends Frame {
     }
 
     /** A machine's part in loading on demand, which is answered with the receiver's. */
-    record Residency(ByteBuffer report) implements MembershipFrame {
+    record ModelReport(ByteBuffer report) implements MembershipFrame {
         public static final int MAX_BYTES = 1 << 20;
 
-        public Residency {
+        public ModelReport {
             requireRange("bytes of a report", report.remaining(), 1, MAX_BYTES);
         }
     }

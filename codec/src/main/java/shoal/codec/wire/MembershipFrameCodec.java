@@ -32,7 +32,7 @@ final class MembershipFrameCodec implements PayloadCodec {
                         ByteBuffer.wrap(c.readSizedBytes("membership", MembershipFrame.Admitted.MAX_MEMBERSHIP_BYTES)),
                         readRoster(c));
             case ROSTER -> readRoster(c);
-            case RESIDENCY -> new MembershipFrame.Residency(c.readSlice("report", c.remaining()));
+            case MODEL_REPORT -> new MembershipFrame.ModelReport(c.readSlice("report", c.remaining()));
             case MODELS ->
                 new MembershipFrame.Models(
                         c.readHash("digest"), ByteBuffer.wrap(c.readSizedBytes("report", MembershipFrame.Models.MAX_BYTES)));
@@ -57,7 +57,7 @@ final class MembershipFrameCodec implements PayloadCodec {
             case MembershipFrame.Admitted f -> write(w.putSizedBytes(Frame.copy(f.membership())), f.roster());
             case MembershipFrame.Models f -> w.putHash(f.digest()).putSizedBytes(Frame.copy(f.disk()));
             case MembershipFrame.RosterNews f -> w.putSizedBytes(Frame.copy(f.signed())).putVarint(f.epochSeconds());
-            case MembershipFrame.Residency _ -> {}
+            case MembershipFrame.ModelReport _ -> {}
             case MembershipFrame.Order f -> w.putText(f.json());
             case MembershipFrame.Delivery _, MembershipFrame.Records _ -> {}
             default -> throw misplaced(frame.type());

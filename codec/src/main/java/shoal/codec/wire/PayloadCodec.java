@@ -79,8 +79,8 @@ interface PayloadCodec {
                     SAMPLING_DEFAULTS,
                     ASK_WAITING,
                     WAITING,
-                    ASK_DUTY,
-                    ON_DUTY,
+                    ASK_STATE,
+                    STATE_REPORT,
                     RESUME,
                     TOKEN_CONTEXT,
                     WANT_RECEIPT,
@@ -105,8 +105,8 @@ interface PayloadCodec {
                     JOURNAL_TOKEN,
                     JOURNAL_ENDED,
                     JOURNAL_HEARD -> JournalFrameCodec.INSTANCE;
-            case DOOR_ASK, DOOR_HEAD, DOOR_BYTES, DOOR_TRACE, DOOR_MESSAGE -> ProxyFrameCodec.INSTANCE;
-            case ENVELOPE, REDEEM, ADMITTED, ROSTER, ORDER, RESIDENCY, MODELS, DELIVERY, RECORDS ->
+            case PROXY_ASK, PROXY_HEAD, PROXY_BYTES, PROXY_TRACE, PROXY_MESSAGE -> ProxyFrameCodec.INSTANCE;
+            case ENVELOPE, REDEEM, ADMITTED, ROSTER, ORDER, MODEL_REPORT, MODELS, DELIVERY, RECORDS ->
                 MembershipFrameCodec.INSTANCE;
         };
     }

@@ -14,11 +14,11 @@ public sealed interface ProxyFrame extends Frame {
      * @param lastEventId as the header of that name, empty for none
      * @param user the machine that asked
      */
-    record DoorAsk(String method, String path, String lastEventId, String user, ByteBuffer body) implements ProxyFrame {
+    record ProxiedAsk(String method, String path, String lastEventId, String user, ByteBuffer body) implements ProxyFrame {
         public static final int MAX_BODY_BYTES = 32 << 20;
         public static final int MAX_PATH_BYTES = 8 * 1024;
 
-        public DoorAsk {
+        public ProxiedAsk {
             requireText("method", method, 16);
             requireText("path", path, MAX_PATH_BYTES);
             requireText("last event", lastEventId, MAX_TEXT_BYTES);
@@ -28,30 +28,30 @@ public sealed interface ProxyFrame extends Frame {
     }
 
     /** A part of an exchange with a machine that owns its client's answer. */
-    record DoorMessage(ByteBuffer message) implements ProxyFrame {
+    record ProxiedMessage(ByteBuffer message) implements ProxyFrame {
         public static final int MAX_BYTES = 96 << 20;
 
-        public DoorMessage {
+        public ProxiedMessage {
             requireRange("bytes of a message", message.remaining(), 1, MAX_BYTES);
         }
     }
 
-    /** Gives the trace of the {@link DoorAsk} that follows. */
-    record DoorTrace(TraceContext parent) implements ProxyFrame {}
+    /** Gives the trace of the {@link ProxiedAsk} that follows. */
+    record ProxiedTrace(TraceContext parent) implements ProxyFrame {}
 
     /** The answer begins. @param contentType as the header of that name, empty for none */
-    record DoorHead(int status, String contentType) implements ProxyFrame {
-        public DoorHead {
+    record ProxiedHead(int status, String contentType) implements ProxyFrame {
+        public ProxiedHead {
             requireRange("status", status, 100, 599);
             requireText("content type", contentType, MAX_TEXT_BYTES);
         }
     }
 
     /** More of the answer; it ends with the stream. */
-    record DoorBytes(ByteBuffer bytes) implements ProxyFrame {
+    record ProxiedBytes(ByteBuffer bytes) implements ProxyFrame {
         public static final int MAX_BYTES = 64 * 1024;
 
-        public DoorBytes {
+        public ProxiedBytes {
             requireRange("bytes", bytes.remaining(), 0, MAX_BYTES);
         }
     }

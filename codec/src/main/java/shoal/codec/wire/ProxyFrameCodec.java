@@ -12,18 +12,18 @@ final class ProxyFrameCodec implements PayloadCodec {
     @Override
     public Frame read(FrameType type, ByteCursor c) {
         return switch (type) {
-            case DOOR_TRACE -> new ProxyFrame.DoorTrace(TraceContext.read(c));
-            case DOOR_ASK ->
-                new ProxyFrame.DoorAsk(
+            case PROXY_TRACE -> new ProxyFrame.ProxiedTrace(TraceContext.read(c));
+            case PROXY_ASK ->
+                new ProxyFrame.ProxiedAsk(
                         c.readText("method", 16),
-                        c.readText("path", ProxyFrame.DoorAsk.MAX_PATH_BYTES),
+                        c.readText("path", ProxyFrame.ProxiedAsk.MAX_PATH_BYTES),
                         c.readText("last event", Frame.MAX_TEXT_BYTES),
                         c.readText("user", Frame.MAX_TEXT_BYTES),
                         c.readSlice("body", c.remaining()));
-            case DOOR_HEAD ->
-                new ProxyFrame.DoorHead(c.readUnsignedShort("status"), c.readText("content type", Frame.MAX_TEXT_BYTES));
-            case DOOR_BYTES -> new ProxyFrame.DoorBytes(c.readSlice("bytes", c.remaining()));
-            case DOOR_MESSAGE -> new ProxyFrame.DoorMessage(c.readSlice("message", c.remaining()));
+            case PROXY_HEAD ->
+                new ProxyFrame.ProxiedHead(c.readUnsignedShort("status"), c.readText("content type", Frame.MAX_TEXT_BYTES));
+            case PROXY_BYTES -> new ProxyFrame.ProxiedBytes(c.readSlice("bytes", c.remaining()));
+            case PROXY_MESSAGE -> new ProxyFrame.ProxiedMessage(c.readSlice("message", c.remaining()));
             default -> throw misplaced(type);
         };
     }
@@ -31,11 +31,11 @@ final class ProxyFrameCodec implements PayloadCodec {
     @Override
     public void write(ByteWriter w, Frame frame) {
         switch (frame) {
-            case ProxyFrame.DoorTrace f -> f.parent().write(w);
-            case ProxyFrame.DoorAsk f ->
+            case ProxyFrame.ProxiedTrace f -> f.parent().write(w);
+            case ProxyFrame.ProxiedAsk f ->
                 w.putText(f.method()).putText(f.path()).putText(f.lastEventId()).putText(f.user());
-            case ProxyFrame.DoorHead f -> w.putShort(f.status()).putText(f.contentType());
-            case ProxyFrame.DoorBytes _, ProxyFrame.DoorMessage _ -> {}
+            case ProxyFrame.ProxiedHead f -> w.putShort(f.status()).putText(f.contentType());
+            case ProxyFrame.ProxiedBytes _, ProxyFrame.ProxiedMessage _ -> {}
             default -> throw misplaced(frame.type());
         }
     }

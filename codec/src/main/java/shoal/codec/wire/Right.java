@@ -28,7 +28,7 @@ public enum Right {
         return switch (kind) {
             case CONTROL, MEMBERS, RELAY -> GUEST;
             case DHT, PIECES, EXPERTS, MODELS, PUSH, WORK -> FILES;
-            case PREFILL, GENERATE, DOOR, WAKE -> ASK;
+            case PREFILL, GENERATE, PROXY, WAKE -> ASK;
             case STAGE, COMMAND, GROUP -> COMPUTE;
             case PREFIX -> COMPUTE; // A node takes the pages that are offered to it. All else is for coordinators.
             case WATCH, JOURNAL, PICTURE, REACH, AUDIT -> COORDINATE;
@@ -43,7 +43,7 @@ public enum Right {
             case PREFIX -> COMPUTE;
             case PREFILL -> ASK; // A machine that only asks passes the question on.
             case STAGE, COMMAND, WATCH, PICTURE, WAKE, AUDIT, GROUP -> COMPUTE;
-            case GENERATE, DOOR, JOURNAL -> COORDINATE;
+            case GENERATE, PROXY, JOURNAL -> COORDINATE;
         };
     }
 }

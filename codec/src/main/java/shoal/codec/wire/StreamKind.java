@@ -21,7 +21,7 @@ public enum StreamKind {
     /** A coordinator that stands by hears which answers are under way at the one that works. */
     JOURNAL(7),
     /** A coordinator hands a program's HTTP request on to another one, whose model is asked for. */
-    DOOR(8),
+    PROXY(8),
     /** A machine asks another one whether its TCP port can be reached from there. */
     REACH(9),
     /** A coordinator has a node turn one picture into vectors. */

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** A leader and its helpers generate tokens in virtual time. */
 class BalanceTest {
     private static final long MILLI = 1_000_000;
-    private static final Deal THREE = new Deal(List.of(new Deal.Share(341, 420), new Deal.Share(341, 420)));
+    private static final RowShares THREE = new RowShares(List.of(new RowShares.Share(341, 420), new RowShares.Share(341, 420)));
 
     private final Random noise = new Random(1);
 
@@ -60,7 +60,7 @@ class BalanceTest {
                         * wholeNanos[rank]
                         * noise.nextDouble(0.97, 1.03)
                         * division.share(rank)
-                        / Deal.WHOLE));
+                        / RowShares.WHOLE));
             }
             long took = Collections.max(own)
                     + (division.takesPart(2) ? farNanos : 0)
@@ -79,7 +79,7 @@ class BalanceTest {
 
         wholeNanos[2] *= 2;
         generate(30);
-        assertEquals(Deal.WHOLE / 5.0, division.share(2), 10);
+        assertEquals(RowShares.WHOLE / 5.0, division.share(2), 10);
         assertEquals(128, generate(50), 4);
 
         wholeNanos[2] *= 20;
@@ -199,7 +199,7 @@ class BalanceTest {
     @Test
     void aForcedGroupKeepsAHelperWhoseTimeDoesNotFollowItsShare() {
         for (Balance.Tempo tempo : List.of(Balance.Tempo.DECODING, Balance.Tempo.PREFILL)) {
-            balance = new Balance(Deal.even(2), tempo, true);
+            balance = new Balance(RowShares.even(2), tempo, true);
             for (int batch = 0; batch < 200; batch++) {
                 division = balance.divide(now, true);
                 assertTrue(division.takesPart(1), "batch " + batch);

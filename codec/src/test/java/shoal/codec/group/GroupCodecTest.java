@@ -18,7 +18,7 @@ import shoal.codec.base.NodeId;
 class GroupCodecTest {
     private static final LayerRange LAYERS = new LayerRange(3, 70);
     private static final Assignment GROUP =
-            new Assignment(hash(0), "model.gguf", 1L << 35, LAYERS, List.of(node(1), node(2)), Deal.even(2), true);
+            new Assignment(hash(0), "model.gguf", 1L << 35, LAYERS, List.of(node(1), node(2)), RowShares.even(2), true);
 
     private static Hash256 hash(int number) {
         return Hash256.sha256(new byte[] {(byte) number});
@@ -41,7 +41,7 @@ class GroupCodecTest {
                         List.of(
                                 new GroupMessage.Standing("", 7, figures, List.of("timeout")),
                                 new GroupMessage.Standing("why", 0))),
-                new GroupMessage.Invite(hash(0), LAYERS, Deal.even(3), 2, 131_072, "f16", hash(1), hash(2)),
+                new GroupMessage.Invite(hash(0), LAYERS, RowShares.even(3), 2, 131_072, "f16", hash(1), hash(2)),
                 new GroupMessage.Listening(40_000, true),
                 new GroupMessage.Link(hash(0), LAYERS, List.of(0, 40_000)),
                 new GroupMessage.Orders(List.of(GROUP, GROUP.serving(Serves.ANSWERS), GROUP.serving(Serves.PROMPTS))),

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** Three members go through a prompt's layers in virtual time. */
 class SteeringTest {
     private static final long MILLI = 1_000_000;
-    private static final Deal THREE = new Deal(List.of(new Deal.Share(341, 420), new Deal.Share(341, 420)));
+    private static final RowShares THREE = new RowShares(List.of(new RowShares.Share(341, 420), new RowShares.Share(341, 420)));
 
     /** The turns of a layer for one machine alone, in milliseconds. Two chunks take each of them. */
     private static final int[] TURNS = {36, 36, 24, 24, 132, 132, 66, 66};
@@ -32,7 +32,7 @@ class SteeringTest {
             long[] own = new long[slowness.length];
             for (int rank = 0; rank < own.length; rank++) {
                 own[rank] = Math.round(
-                        slowness[rank] * TURNS[turn % TURNS.length] * MILLI * division.share(rank) / Deal.WHOLE);
+                        slowness[rank] * TURNS[turn % TURNS.length] * MILLI * division.share(rank) / RowShares.WHOLE);
             }
             nanos += Arrays.stream(own).max().orElseThrow();
             steering.turned(own);

@@ -141,7 +141,7 @@ class FrameTest {
                 new KvCacheFrame.CopySlice(buffer(1000)),
                 new KvCacheFrame.SliceTaken(),
                 new BatchFrame.ExportSpans(5, -9, new TraceContext(-1, 2, -3, true), true),
-                new ProxyFrame.DoorTrace(new TraceContext(0, 2, 3, false)),
+                new ProxyFrame.ProxiedTrace(new TraceContext(0, 2, 3, false)),
                 new ExpertFrame.ExpertWish(5, new Epoch(3), 2, List.of(new ExpertId(3, 700)), -7),
                 new ExpertFrame.ExpertReport(
                         5,
@@ -203,8 +203,8 @@ class FrameTest {
                 new LivenessFrame.Rested(Availability.RESTING, false),
                 new GenerationFrame.AskWaiting(),
                 new GenerationFrame.Waiting("no node is left"),
-                new GenerationFrame.AskDuty(),
-                new GenerationFrame.OnDuty(Hash256.ZERO, Duty.RECOVERING, "a node is lost"),
+                new GenerationFrame.AskState(),
+                new GenerationFrame.StateReport(Hash256.ZERO, CoordinatorState.RECOVERING, "a node is lost"),
                 new GenerationFrame.Resume(new Progress(
                         List.of(new ChosenToken(5, -1, List.of(), new SamplingState(3))),
                         new Provenance("cpu", false),
@@ -212,14 +212,14 @@ class FrameTest {
                 new GenerationFrame.TokenContext(new Provenance("cpu", true), new SamplingState(3)),
                 new LivenessFrame.AskLease(Hash256.ZERO, new LeaseClaim(3, 2, true, CONTACT.id())),
                 new LivenessFrame.Lease(CONTACT.id(), 2, true, 40, 1),
-                new ProxyFrame.DoorMessage(buffer(20)),
+                new ProxyFrame.ProxiedMessage(buffer(20)),
                 new MembershipFrame.Envelope("{}"),
                 new MembershipFrame.Redeem(buffer(10), "attic", 1L << 40, false, CONTACT.endpoints()),
                 new MembershipFrame.Admitted(buffer(200), new MembershipFrame.RosterNews(buffer(300), 1_800_000_000)),
                 new MembershipFrame.RosterNews(buffer(300), 0),
                 new MembershipFrame.Models(Hash256.sha256(new byte[1]), buffer(9)),
                 new MembershipFrame.Order("{}"),
-                new MembershipFrame.Residency(buffer(9)),
+                new MembershipFrame.ModelReport(buffer(9)),
                 new BatchFrame.Audit(buffer(9)),
                 new GenerationFrame.WantReceipt(),
                 new GenerationFrame.Receipt("{}"),
@@ -272,9 +272,9 @@ class FrameTest {
                         "cmpl-1", 521, -1.5f, List.of(new TokenLogprob(521, -0.5f)), new SamplingState(9)),
                 new JournalFrame.JournalEnded("cmpl-1", true, StopReason.STOP),
                 new JournalFrame.JournalHeard(1 << 30),
-                new ProxyFrame.DoorAsk("POST", "/v1/completions", "7", "192.168.1.9", buffer(100)),
-                new ProxyFrame.DoorHead(200, "text/event-stream"),
-                new ProxyFrame.DoorBytes(buffer(1000)));
+                new ProxyFrame.ProxiedAsk("POST", "/v1/completions", "7", "192.168.1.9", buffer(100)),
+                new ProxyFrame.ProxiedHead(200, "text/event-stream"),
+                new ProxyFrame.ProxiedBytes(buffer(1000)));
     }
 
     @Test

@@ -13,7 +13,7 @@ import shoal.codec.gguf.GgmlType;
  * = max|x| / 127 (F32), or a power of two ({@link ActivationScale}), q = x / scale rounded to the nearest, ties to
  * even; a block whose max is below 1e-30 is all zeros. Products of a block are summed as integers. <h2>Order of
  * sums</h2> A CPU provider adds in one fixed order, so that results do not depend on vector width, threads, chunks or
- * neighbours in a batch, and equal the oracle's bit for bit ({@link SumOrder}). A provider whose order is another says
+ * neighbours in a batch, and equal the oracle's bit for bit ({@link ReductionOrder}). A provider whose order is another says
  * so by {@link #keepsSumOrder()}, and is then held to the oracle within a tolerance; it still must not depend on chunks
  * or neighbours, unless it says so by {@link #dependsOnBatch()}.
  */
@@ -24,7 +24,7 @@ public interface Kernels extends AutoCloseable {
     /** Tensor types of matrices that {@link #prepare} takes. */
     Set<GgmlType> supportedTypes();
 
-    /** Whether sums are those of {@link SumOrder} to the last bit. */
+    /** Whether sums are those of {@link ReductionOrder} to the last bit. */
     boolean keepsSumOrder();
 
     /** Whether a token's result depends on the others in its batch, so that the same request may give other tokens. */

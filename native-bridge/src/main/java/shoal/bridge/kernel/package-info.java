@@ -1,4 +1,4 @@
-/** The operations of a model's stage as data, and the choice of the kernels that run them. Start at {@code Kernels} and {@code SumOrder}. See docs/internals/KERNELS.md. */
+/** The operations of a model's stage as data, and the choice of the kernels that run them. Start at {@code Kernels} and {@code ReductionOrder}. See docs/internals/KERNELS.md. */
 @NullMarked
 package shoal.bridge.kernel;
 

@@ -199,7 +199,7 @@ class KernelAgreementTest {
                 tree[i] += tree[i + half];
             }
         }
-        assertEquals(tree[0], SumOrder.tree(lanes, 0));
+        assertEquals(tree[0], ReductionOrder.tree(lanes, 0));
     }
 
     @Test

@@ -5,7 +5,7 @@ import java.lang.ref.Reference;
 import java.util.List;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Int8Page;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostSequence;
@@ -100,7 +100,7 @@ final class NativeAttention {
                         - block.first(0) / Int8Attention.SEGMENT;
             case SCORES -> Math.ceilDiv(pages(block), RUN_PAGES);
             case SHARES -> block.count();
-            case VALUES -> size(block) / SumOrder.LANES;
+            case VALUES -> size(block) / ReductionOrder.LANES;
         };
     }
 

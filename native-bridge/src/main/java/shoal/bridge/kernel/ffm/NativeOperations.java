@@ -9,7 +9,7 @@ import java.util.Set;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.Int8Page;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.CachedRows;
 import shoal.bridge.kernel.host.ComputePool;
@@ -227,7 +227,7 @@ public final class NativeOperations implements HostOperations {
 
     @Override
     public boolean dividesAttention(int headSize) {
-        return headSize % SumOrder.LANES == 0;
+        return headSize % ReductionOrder.LANES == 0;
     }
 
     @Override
@@ -274,7 +274,7 @@ public final class NativeOperations implements HostOperations {
     @Override
     public void recur(RecurrenceBlock block) {
         int size = block.op().valueSize();
-        if (size % SumOrder.LANES != 0) {
+        if (size % ReductionOrder.LANES != 0) {
             others.recur(block);
         } else {
             hybrid.recur(block, scratch.get().room(Float.BYTES * (block.op().keySize() + 1L) * size));
@@ -283,7 +283,7 @@ public final class NativeOperations implements HostOperations {
 
     @Override
     public void scoreRows(CachedRows rows, int column, int size, float[] queries, int at, int heads, float[] scores) {
-        if (size % SumOrder.LANES != 0) {
+        if (size % ReductionOrder.LANES != 0) {
             others.scoreRows(rows, column, size, queries, at, heads, scores);
         } else {
             hybrid.multiplyCached(false, rows, column, size, heads, scores, queries, at);
@@ -292,7 +292,7 @@ public final class NativeOperations implements HostOperations {
 
     @Override
     public void sumRows(CachedRows rows, int column, int size, float[] shares, int heads, float[] out, int at) {
-        if (size % SumOrder.LANES != 0) {
+        if (size % ReductionOrder.LANES != 0) {
             others.sumRows(rows, column, size, shares, heads, out, at);
         } else {
             Arrays.fill(out, at, at + heads * size, 0f);

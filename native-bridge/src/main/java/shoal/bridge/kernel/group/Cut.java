@@ -2,8 +2,8 @@ package shoal.bridge.kernel.group;
 
 import java.util.ArrayList;
 import java.util.List;
-import shoal.codec.group.Deal;
-import shoal.codec.group.Deal.Span;
+import shoal.codec.group.RowShares;
+import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
 
 /** Which member has which columns of a slot. The columns of a product are the rows of its matrix. */
@@ -12,7 +12,7 @@ public sealed interface Cut {
     List<Span> columns(Division division, int rank, int width);
 
     /** All columns that a helper may ever be asked for. */
-    Span held(Deal deal, int rank, int width);
+    Span held(RowShares deal, int rank, int width);
 
     /** The columns follow the members' shares. */
     record Rows() implements Cut {
@@ -32,7 +32,7 @@ public sealed interface Cut {
         }
 
         @Override
-        public Span held(Deal deal, int rank, int width) {
+        public Span held(RowShares deal, int rank, int width) {
             return scaled(deal.heldRows(rank, Math.ceilDiv(width, unit(width))), unit(width), width);
         }
     }
@@ -45,7 +45,7 @@ public sealed interface Cut {
         }
 
         @Override
-        public Span held(Deal deal, int rank, int width) {
+        public Span held(RowShares deal, int rank, int width) {
             return scaled(deal.heads(rank, kvHeads), width / kvHeads, width);
         }
     }
@@ -58,7 +58,7 @@ public sealed interface Cut {
         }
 
         @Override
-        public Span held(Deal deal, int rank, int width) {
+        public Span held(RowShares deal, int rank, int width) {
             return new Span(0, 0);
         }
     }

@@ -19,7 +19,7 @@ import shoal.bridge.kernel.ProgramCut;
 import shoal.bridge.kernel.RowOp;
 import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageProgram;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.base.Hash256;
 
 /**
@@ -66,7 +66,7 @@ public final class GroupSchedule {
 
     /** A hash of all that members must agree on. Versions whose programs differ could otherwise take each other's values for the wrong ones. */
     public static Hash256 fingerprint(List<Step> steps) {
-        var text = new StringBuilder(SumOrder.NAME);
+        var text = new StringBuilder(ReductionOrder.NAME);
         for (Step step : steps) {
             text.append('\n').append(step.getClass().getSimpleName());
             if (step instanceof Step.Exchange exchange) {

@@ -20,7 +20,7 @@ import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.group.Step;
 import shoal.codec.base.Hash256;
 import shoal.codec.group.Balance;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.Serves;
@@ -47,7 +47,7 @@ public final class GroupLeader implements AutoCloseable {
     private final HostStage stage;
     private final boolean forced;
     private final Serves serves;
-    private final Deal deal;
+    private final RowShares deal;
     private final List<Step> steps;
     private final Hash256 schedule;
     private final int exchanges;
@@ -75,7 +75,7 @@ public final class GroupLeader implements AutoCloseable {
     private record Team(
             Mesh mesh, Map<Integer, CacheMirror> mirrors, Consumer<Division> begins, Consumer<MeshException> lost) {}
 
-    private GroupLeader(HostStage stage, Deal deal, boolean forced, Serves serves) {
+    private GroupLeader(HostStage stage, RowShares deal, boolean forced, Serves serves) {
         this.stage = stage;
         this.forced = forced;
         this.serves = serves;
@@ -109,7 +109,7 @@ public final class GroupLeader implements AutoCloseable {
      *
      * @param forced as in {@link Balance}
      */
-    public static GroupLeader of(CompiledStage stage, Deal deal, boolean forced, Serves serves) {
+    public static GroupLeader of(CompiledStage stage, RowShares deal, boolean forced, Serves serves) {
         return new GroupLeader((HostStage) stage, deal, forced, serves);
     }
 

@@ -9,26 +9,26 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.StageProgram;
 import shoal.bridge.kernel.group.GroupSchedule;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 
 /** One helper's KV heads: the shape of its cache, and how its pages are cut from the leader's. */
 final class HeadPages {
     private static final int PAGE = CacheShape.PAGE_POSITIONS;
 
     /** @param part its index in the leader's cache */
-    private record Cut(int part, Deal.Span heads) {}
+    private record Cut(int part, RowShares.Span heads) {}
 
     private final List<Cut> cuts = new ArrayList<>();
     private final int[] ownParts;
     private final CacheShape shape;
 
-    HeadPages(StageProgram program, Deal deal, int rank) {
+    HeadPages(StageProgram program, RowShares deal, int rank) {
         CacheShape whole = program.cache();
         ownParts = new int[whole.parts().size()];
         var parts = new ArrayList<CachePart>();
         for (int i = 0; i < ownParts.length; i++) {
             CachePart part = whole.part(i);
-            Deal.Span heads = deal.heads(rank, part.heads());
+            RowShares.Span heads = deal.heads(rank, part.heads());
             ownParts[i] = parts.size();
             if (GroupSchedule.isDealt(program, i) && heads.count() > 0) {
                 cuts.add(new Cut(i, heads));

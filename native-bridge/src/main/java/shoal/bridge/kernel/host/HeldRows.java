@@ -7,7 +7,7 @@ import java.util.Objects;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 
 /**
  * Consecutive rows of a matrix that a helper reads. They are one range of bytes in the model's file.
@@ -15,7 +15,7 @@ import shoal.codec.group.Deal;
  * @param each how many of them one product takes at most; 0 if every member computes them
  */
 public record HeldRows(HostWeights matrix, int first, int count, int each) {
-    static List<HeldRows> of(List<Step> steps, Deal deal, int rank) {
+    static List<HeldRows> of(List<Step> steps, RowShares deal, int rank) {
         var all = new ArrayList<HeldRows>();
         for (Step step : steps) {
             switch (step) {
@@ -23,13 +23,13 @@ public record HeldRows(HostWeights matrix, int first, int count, int each) {
                 case Step.Products(var _, List<Step.Product> products) -> {
                     for (Step.Product product : products) {
                         var matrix = (HostWeights) product.op().weights();
-                        Deal.Span held = product.cut().held(deal, rank, matrix.rows());
+                        RowShares.Span held = product.cut().held(deal, rank, matrix.rows());
                         all.add(new HeldRows(matrix, held.first(), held.count(), held.count()));
                     }
                 }
                 case Step.Experts(Op op) -> {
                     ExpertLayer layer = Objects.requireNonNull(ExpertLayer.of(op));
-                    Deal.Span held = deal.heldRows(rank, layer.experts());
+                    RowShares.Span held = deal.heldRows(rank, layer.experts());
                     for (HostWeights matrix : layer.matrices()) {
                         int each = matrix.rows() / layer.experts();
                         int product = matrix == layer.down().weights()

@@ -18,7 +18,7 @@ import shoal.bridge.kernel.group.Step;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.MalformedException;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 
 /** Computes one helper's rows, heads and experts of a stage, batch after batch, as the leader orders. It reads no other weights. */
@@ -27,7 +27,7 @@ public final class HelperStage {
     private static final int MAX_TOKENS = 1 << 16;
 
     private final StageProgram program;
-    private final Deal deal;
+    private final RowShares deal;
     private final int rank;
     private final List<Step> steps;
     private final HeadPages pages;
@@ -39,7 +39,7 @@ public final class HelperStage {
     private IntConsumer computed = _ -> {};
 
     HelperStage(
-            StageProgram program, Deal deal, int rank, HostOperations operations, ComputePool pool, Offload offload) {
+            StageProgram program, RowShares deal, int rank, HostOperations operations, ComputePool pool, Offload offload) {
         this.program = program;
         this.deal = deal;
         this.rank = rank;

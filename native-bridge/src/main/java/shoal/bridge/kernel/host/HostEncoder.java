@@ -10,7 +10,7 @@ import java.util.function.Consumer;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Op;
 import shoal.bridge.kernel.StageBatch;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /**
  * Products and full attention for an encoder over thousands of rows. Each thread takes a chunk of rows through a whole
@@ -171,7 +171,7 @@ public final class HostEncoder {
         private Attention(int rows, int heads, int size) {
             this.heads = heads;
             this.size = size;
-            padded = Math.ceilDiv(size, SumOrder.LANES) * SumOrder.LANES;
+            padded = Math.ceilDiv(size, ReductionOrder.LANES) * ReductionOrder.LANES;
             var shape = new CacheShape(1, heads, padded);
             pages = new HostCache(shape);
             memory = new HostSequence(pages, rows);

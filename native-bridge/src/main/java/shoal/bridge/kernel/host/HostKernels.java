@@ -9,7 +9,7 @@ import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.PreparedWeights;
 import shoal.bridge.kernel.StageProgram;
 import shoal.codec.gguf.GgmlType;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 
 /**
  * CPU kernels: weights stay mapped, programs are interpreted operation by operation over one thread pool, which this
@@ -85,7 +85,7 @@ public final class HostKernels implements Kernels {
     }
 
     /** Prepares to compute one helper's part of a stage that another machine leads. It takes turns with the stages on their threads. */
-    public HelperStage helper(StageProgram program, Deal deal, int rank, Offload offload) {
+    public HelperStage helper(StageProgram program, RowShares deal, int rank, Offload offload) {
         return new HelperStage(program, deal, rank, operations, pool, offload);
     }
 

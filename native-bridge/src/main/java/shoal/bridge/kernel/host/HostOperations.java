@@ -9,7 +9,7 @@ import shoal.bridge.kernel.group.Packing;
 import shoal.codec.gguf.GgmlType;
 
 /**
- * The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.SumOrder}; all
+ * The inner loops that CPU kernels differ in. All add in the order of {@link shoal.bridge.kernel.ReductionOrder}; all
  * implementations are stateless.
  */
 public interface HostOperations {

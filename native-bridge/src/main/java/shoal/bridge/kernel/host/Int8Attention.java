@@ -6,7 +6,7 @@ import java.util.List;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Int8Page;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /**
  * Attention over {@link Int8Page}s, with both products in integers (docs/adr/0074). This class defines the bits, and attend_int8.h follows it.
@@ -53,7 +53,7 @@ public final class Int8Attention {
     private final List<Query> seeing = new ArrayList<>();
     private final float[] row = new float[Int8Page.LARGEST_HEAD];
     private final float[] anchors = new float[RUN / PAGE * Int8Page.LARGEST_HEAD];
-    private final float[] lanes = new float[SumOrder.LANES];
+    private final float[] lanes = new float[ReductionOrder.LANES];
     private final float[] scales = new float[RUN];
     private final float[] multiples = new float[RUN];
     private final float[][] factors = new float[TOGETHER][];

@@ -5,7 +5,7 @@ import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.Int8Page;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /** The inner loops of {@link Int8Attention}. Java has no dot product of bytes, so levels are multiplied as floats, which hold each sum exactly. */
 public interface LevelProducts {
@@ -71,7 +71,7 @@ public interface LevelProducts {
         Arrays.fill(scores, to, RUN, 0);
         for (int p = from; p < to; p++) {
             float share = PowerOfTwo.of(scores[p] - reference);
-            totals[p % SumOrder.LANES] += share;
+            totals[p % ReductionOrder.LANES] += share;
             scores[p] = share * scales[p];
         }
     }
@@ -83,12 +83,12 @@ public interface LevelProducts {
         }
     }
 
-    /** x times as many values of y from at on, in the order of {@link SumOrder}. The lanes are scratch space. */
+    /** x times as many values of y from at on, in the order of {@link ReductionOrder}. The lanes are scratch space. */
     default float dot(float[] x, float[] y, int at, int size, float[] lanes) {
         Arrays.fill(lanes, 0);
         for (int c = 0; c < size; c++) {
-            lanes[c % SumOrder.LANES] = Math.fma(x[c], y[at + c], lanes[c % SumOrder.LANES]);
+            lanes[c % ReductionOrder.LANES] = Math.fma(x[c], y[at + c], lanes[c % ReductionOrder.LANES]);
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 }

@@ -12,7 +12,7 @@ import shoal.bridge.kernel.Slot;
 import shoal.bridge.kernel.StageBatch;
 import shoal.bridge.kernel.group.Cut;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.Deal.Span;
+import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
 
 /** Computes one member's part of the divided steps. */

@@ -9,7 +9,7 @@ import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.group.MeshException;
 import shoal.bridge.kernel.group.Packing;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.Deal.Span;
+import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
 
 /**

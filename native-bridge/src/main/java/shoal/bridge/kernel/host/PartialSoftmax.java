@@ -2,12 +2,12 @@ package shoal.bridge.kernel.host;
 
 import java.util.Arrays;
 import shoal.bridge.kernel.Int8Page;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /** An online softmax over some positions, with the weighted sums of their values. A position's share is 2^(score - reference). */
 final class PartialSoftmax {
     /** The sums of shares, by position mod 16. */
-    final float[] totals = new float[SumOrder.LANES];
+    final float[] totals = new float[ReductionOrder.LANES];
 
     final float[] sums = new float[Int8Page.LARGEST_HEAD];
     float reference;
@@ -50,7 +50,7 @@ final class PartialSoftmax {
 
     /** Adding 0 drops the sign of a zero, which would tell whether a kernel has passed over unseen positions or added their zeros. */
     void finish(float[] out, int at) {
-        float inverse = 1 / SumOrder.tree(totals, 0);
+        float inverse = 1 / ReductionOrder.tree(totals, 0);
         for (int c = 0; c < size; c++) {
             out[at + c] = Math.fma(sums[c], inverse, 0f);
         }

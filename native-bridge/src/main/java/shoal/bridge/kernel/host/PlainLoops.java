@@ -4,7 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 import shoal.bridge.kernel.Exponential;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /** The defaults of {@link HostOperations}. They define the bits that faster kernels must give. */
 final class PlainLoops {
@@ -130,16 +130,16 @@ final class PlainLoops {
 
     static void scoreRows(CachedRows rows, int column, int size, float[] queries, int at, int heads, float[] scores) {
         float[] key = new float[size];
-        float[] lanes = new float[SumOrder.LANES];
+        float[] lanes = new float[ReductionOrder.LANES];
         for (int row = 0; row < rows.count(); row++) {
             rows.read(row, column, key);
             for (int head = 0; head < heads; head++) {
                 Arrays.fill(lanes, 0f);
                 for (int c = 0; c < size; c++) {
-                    int lane = c % SumOrder.LANES;
+                    int lane = c % ReductionOrder.LANES;
                     lanes[lane] = Math.fma(key[c], queries[at + head * size + c], lanes[lane]);
                 }
-                scores[head * rows.count() + row] = SumOrder.tree(lanes, 0);
+                scores[head * rows.count() + row] = ReductionOrder.tree(lanes, 0);
             }
         }
     }

@@ -4,7 +4,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.List;
 import shoal.bridge.kernel.group.Step;
-import shoal.codec.group.Deal.Span;
+import shoal.codec.group.RowShares.Span;
 import shoal.codec.group.Division;
 
 /**

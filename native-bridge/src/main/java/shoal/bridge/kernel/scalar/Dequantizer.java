@@ -3,7 +3,7 @@ package shoal.bridge.kernel.scalar;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.codec.gguf.GgmlType;
 
@@ -18,7 +18,7 @@ public sealed interface Dequantizer {
     /** Writes count values, whole blocks, that start at a byte of the segment, as ggml's to_float does. */
     void dequantise(MemorySegment bytes, long offset, int count, float[] out, int outOffset);
 
-    /** The row that starts at a byte, times row token of x, in the order of {@link SumOrder}. lanes: room for 16. */
+    /** The row that starts at a byte, times row token of x, in the order of {@link ReductionOrder}. lanes: room for 16. */
     float dot(MemorySegment bytes, long offset, int columns, HostBuffer x, int token, float[] lanes);
 
     /** A type whose values stand alone. */
@@ -36,15 +36,15 @@ public sealed interface Dequantizer {
         @Override
         default float dot(MemorySegment bytes, long offset, int columns, HostBuffer x, int token, float[] lanes) {
             int size = type().blockBytes();
-            java.util.Arrays.fill(lanes, 0, SumOrder.LANES, 0f);
+            java.util.Arrays.fill(lanes, 0, ReductionOrder.LANES, 0f);
             for (int c = 0; c < columns; c++) {
-                int lane = c % SumOrder.LANES;
+                int lane = c % ReductionOrder.LANES;
                 long at = offset + (long) c * size;
                 // The JIT inlines a call of at most two types, and there are three.
                 float weight = this instanceof PlainTypes.F32 f32 ? f32.value(bytes, at) : value(bytes, at);
                 lanes[lane] = Math.fma(weight, x.values()[token * columns + c], lanes[lane]);
             }
-            return SumOrder.tree(lanes, 0);
+            return ReductionOrder.tree(lanes, 0);
         }
     }
 
@@ -88,7 +88,7 @@ public sealed interface Dequantizer {
 
         @Override
         default float dot(MemorySegment bytes, long offset, int columns, HostBuffer x, int token, float[] lanes) {
-            java.util.Arrays.fill(lanes, 0, SumOrder.LANES, 0f);
+            java.util.Arrays.fill(lanes, 0, ReductionOrder.LANES, 0f);
             int[] levels = new int[HostBuffer.BLOCK];
             int parts = columns / HostBuffer.BLOCK;
             for (int part = 0; part < parts; part++) {
@@ -96,7 +96,7 @@ public sealed interface Dequantizer {
                 float activationScale = x.scales()[token * parts + part];
                 float scale = unpack(bytes, block, index(part), levels) * activationScale;
                 int at = token * columns + part * HostBuffer.BLOCK;
-                int lane = part % SumOrder.LANES;
+                int lane = part % ReductionOrder.LANES;
                 lanes[lane] = Math.fma((float) sum(levels, x.levels8(), at), scale, lanes[lane]);
                 if (hasConstant()) {
                     float constant = constant(bytes, block, index(part), levels);
@@ -104,7 +104,7 @@ public sealed interface Dequantizer {
                     lanes[lane] = Math.fma(sum, constant, lanes[lane]);
                 }
             }
-            return SumOrder.tree(lanes, 0);
+            return ReductionOrder.tree(lanes, 0);
         }
 
         private static int sum(int[] integers, byte[] levels, int at) {

@@ -8,7 +8,7 @@ import java.util.Set;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostOperations;
@@ -80,7 +80,7 @@ public final class ScalarOperations implements HostOperations {
             int outStride,
             int outColumn) {
         Dequantizer dequantizer = dequantizer(w.type());
-        float[] lanes = new float[SumOrder.LANES];
+        float[] lanes = new float[ReductionOrder.LANES];
         for (int t = 0; t < tokens; t++) {
             for (int r = 0; r < rowCount; r++) {
                 out[t * outStride + outColumn + r] =
@@ -96,21 +96,21 @@ public final class ScalarOperations implements HostOperations {
 
     @Override
     public float sum(float[] values, int offset, int size) {
-        float[] lanes = new float[SumOrder.LANES];
+        float[] lanes = new float[ReductionOrder.LANES];
         for (int c = 0; c < size; c++) {
-            lanes[c % SumOrder.LANES] += values[offset + c];
+            lanes[c % ReductionOrder.LANES] += values[offset + c];
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 
     @Override
     public float sumOfSquares(float[] values, int offset, int size) {
-        float[] lanes = new float[SumOrder.LANES];
+        float[] lanes = new float[ReductionOrder.LANES];
         for (int c = 0; c < size; c++) {
             float value = values[offset + c];
-            lanes[c % SumOrder.LANES] = Math.fma(value, value, lanes[c % SumOrder.LANES]);
+            lanes[c % ReductionOrder.LANES] = Math.fma(value, value, lanes[c % ReductionOrder.LANES]);
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 
     @Override
@@ -121,7 +121,7 @@ public final class ScalarOperations implements HostOperations {
             return;
         }
         int size = sequence.headSize(block.layer());
-        float[] lanes = new float[SumOrder.LANES];
+        float[] lanes = new float[ReductionOrder.LANES];
         float[] scores = new float[block.end(block.count() - 1)];
         for (int i = 0; i < block.count(); i++) {
             int offset = block.offset(i);
@@ -191,9 +191,9 @@ public final class ScalarOperations implements HostOperations {
         java.util.Arrays.fill(lanes, 0f);
         for (int p = first; p < positions; p++) {
             scores[p] = Exponential.exp(scores[p] - max);
-            lanes[p % SumOrder.LANES] += scores[p];
+            lanes[p % ReductionOrder.LANES] += scores[p];
         }
-        float sum = SumOrder.tree(lanes, 0);
+        float sum = ReductionOrder.tree(lanes, 0);
         return sinks == null ? sum : sum + Exponential.exp(sinks[head] - max);
     }
 }

@@ -10,7 +10,7 @@ import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.IntVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.ActivationScale;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
@@ -21,7 +21,7 @@ import shoal.bridge.kernel.host.HostWeights;
  * {@link PanelKernel} takes over.
  */
 final class BlockKernel implements MatrixKernel {
-    private static final int LANES = SumOrder.LANES;
+    private static final int LANES = ReductionOrder.LANES;
 
     /**
      * As many whole rows as fit in this many columns are processed as one long row, which stays in L1. For a single row
@@ -104,7 +104,7 @@ final class BlockKernel implements MatrixKernel {
                 int[] products = sums.fold();
                 for (int i = 0; i < count; i++) {
                     add(products, rows, i * parts, parts, x, t * parts, halves, sums, lanes);
-                    out[t * outStride + outColumn + r + i] = SumOrder.tree(lanes, 0);
+                    out[t * outStride + outColumn + r + i] = ReductionOrder.tree(lanes, 0);
                 }
             }
         }

@@ -5,7 +5,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ByteVector;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /** Levels that are a table's entries at the halves of bytes. */
 final class HalfTable {
@@ -26,7 +26,7 @@ final class HalfTable {
         ByteVector high = Lanes.highHalves(w, offset).selectFrom(table);
         for (int group = 0; group < LEVEL_GROUPS; group++) {
             Lanes.levels(low, group).intoArray(to.levels, at + group * LEVEL_WIDTH);
-            Lanes.levels(high, group).intoArray(to.levels, at + SumOrder.LANES + group * LEVEL_WIDTH);
+            Lanes.levels(high, group).intoArray(to.levels, at + ReductionOrder.LANES + group * LEVEL_WIDTH);
         }
     }
 }

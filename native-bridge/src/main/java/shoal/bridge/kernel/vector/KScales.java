@@ -13,14 +13,14 @@ import jdk.incubator.vector.VectorMask;
 import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorShuffle;
 import jdk.incubator.vector.VectorSpecies;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /** The first 16 bytes of a block of Q4_K or Q5_K: two F16, then eight scales and eight factors of 6 bits. */
 final class KScales {
     private static final int BLOCK = 256;
     private static final VectorSpecies<Integer> FOUR = IntVector.SPECIES_128;
-    private static final int LANES = SumOrder.LANES;
+    private static final int LANES = ReductionOrder.LANES;
     private static final int PARTS = BLOCK / HostBuffer.BLOCK;
     private static final VectorMask<Float> UPPER_HALF = VectorMask.fromLong(FLOATS, 0xff00);
     private static final VectorShuffle<Float> HALVES_SWAPPED =

@@ -10,18 +10,18 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
 import jdk.incubator.vector.VectorShape;
 import jdk.incubator.vector.VectorSpecies;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /**
- * The 16 lanes of {@link SumOrder} on this machine's vectors: {@link #GROUPS} groups of {@link #WIDTH} lanes. A kernel goes over a
+ * The 16 lanes of {@link ReductionOrder} on this machine's vectors: {@link #GROUPS} groups of {@link #WIDTH} lanes. A kernel goes over a
  * row once per group; all is constant to the compiler, and wider code than the machine has never runs.
  */
 final class Lanes {
-    static final VectorSpecies<Float> FLOATS = FloatVector.SPECIES_PREFERRED.length() > SumOrder.LANES
+    static final VectorSpecies<Float> FLOATS = FloatVector.SPECIES_PREFERRED.length() > ReductionOrder.LANES
             ? FloatVector.SPECIES_512
             : FloatVector.SPECIES_PREFERRED;
     static final int WIDTH = FLOATS.length();
-    static final int GROUPS = SumOrder.LANES / WIDTH;
+    static final int GROUPS = ReductionOrder.LANES / WIDTH;
 
     static final VectorSpecies<Integer> INTS = FLOATS.withLanes(int.class);
 
@@ -70,7 +70,7 @@ final class Lanes {
     static final VectorSpecies<Short> LEVELS = WIDTH == 4 ? ShortVector.SPECIES_128 : ShortVector.SPECIES_256;
 
     static final int LEVEL_WIDTH = LEVELS.length();
-    static final int LEVEL_GROUPS = SumOrder.LANES / LEVEL_WIDTH;
+    static final int LEVEL_GROUPS = ReductionOrder.LANES / LEVEL_WIDTH;
 
     /** Half as many lanes of 32 bits. */
     static final VectorSpecies<Integer> SUMS = LEVELS.withLanes(int.class);

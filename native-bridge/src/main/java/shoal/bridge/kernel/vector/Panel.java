@@ -10,7 +10,7 @@ import static shoal.bridge.kernel.vector.Lanes.WIDTH;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.FloatVector;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
@@ -31,10 +31,10 @@ abstract class Panel {
     /** A number of 32 bits for each row: a column of F32, a pair of columns of 16 bits, or a token's sums. */
     static final int ROW_BYTES = 2 * VECTOR_BYTES;
 
-    /** Sums of one lane of {@link SumOrder}, token after token. */
+    /** Sums of one lane of {@link ReductionOrder}, token after token. */
     static final int TILE_BYTES = TOKENS * ROW_BYTES;
 
-    static final int LANES = SumOrder.LANES;
+    static final int LANES = ReductionOrder.LANES;
 
     /** Whether sums of a whole tile fit in registers, or only those of half a tile. x86 has 32 of 512 bits and else 16; ARM has 32. */
     static final boolean MANY_REGISTERS = WIDTH != 8;

@@ -11,7 +11,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.ref.Reference;
 import jdk.incubator.vector.FloatVector;
 import shoal.bridge.kernel.ActivationScale;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.ComputePool;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
@@ -28,7 +28,7 @@ final class PanelKernel {
     /** From a lane's sums to the next one's, in bytes. */
     private static final long LANE = Panel.TILE_BYTES;
 
-    /** From the lanes of {@link SumOrder} of one tile to those of the next. */
+    /** From the lanes of {@link ReductionOrder} of one tile to those of the next. */
     private static final long TILE = Panel.LANES * LANE;
 
     private final Tiles tiles;
@@ -87,7 +87,7 @@ final class PanelKernel {
         Reference.reachabilityFence(own);
     }
 
-    /** Adds a tile's lanes as {@link SumOrder#tree} does, and hands its sums out. */
+    /** Adds a tile's lanes as {@link ReductionOrder#tree} does, and hands its sums out. */
     private static void finish(long lanes, int tokens, int rows, float[] out, int outStride, int first) {
         for (int t = 0; t < TOKENS; t++) {
             for (int row = 0; row < ROWS; row += WIDTH) {

@@ -7,7 +7,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.ShortVector;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.scalar.IQ4_NL;
 
@@ -39,7 +39,7 @@ final class RowIQ4_NL implements RowLoop {
                 Lanes.levels(Lanes.lowHalves(w, block + BYTES).selectFrom(TABLE), group)
                         .mul(ShortVector.fromArray(LEVELS, others, at))
                         .add(Lanes.levels(Lanes.highHalves(w, block + BYTES).selectFrom(TABLE), group)
-                                .mul(ShortVector.fromArray(LEVELS, others, at + SumOrder.LANES)))
+                                .mul(ShortVector.fromArray(LEVELS, others, at + ReductionOrder.LANES)))
                         .intoArray(products, part * BlockSums.PRODUCTS + group * LEVEL_WIDTH);
             }
         }

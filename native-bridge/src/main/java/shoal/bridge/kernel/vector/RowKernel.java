@@ -1,7 +1,7 @@
 package shoal.bridge.kernel.vector;
 
 import java.lang.foreign.MemorySegment;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
@@ -13,7 +13,7 @@ import shoal.bridge.kernel.host.HostWeights;
  * objects, and the loop is ten times slower. Four rows at once fit for the types that are quick to unpack.
  */
 abstract class RowKernel implements MatrixKernel {
-    private static final int LANES = SumOrder.LANES;
+    private static final int LANES = ReductionOrder.LANES;
 
     /** Rows that stay in the cache while all tokens pass. */
     private static final int ROWS_IN_CACHE = 16;
@@ -51,10 +51,10 @@ abstract class RowKernel implements MatrixKernel {
                     int d = Math.min(t + 3, last);
                     fourTokens(w.bytes(), (firstRow + r) * w.rowBytes(), w.columns(), x, t, b, c, d, lanes);
                     int to = outColumn + r;
-                    out[t * outStride + to] = SumOrder.tree(lanes, 0);
-                    out[b * outStride + to] = SumOrder.tree(lanes, (b - t) * LANES);
-                    out[c * outStride + to] = SumOrder.tree(lanes, (c - t) * LANES);
-                    out[d * outStride + to] = SumOrder.tree(lanes, (d - t) * LANES);
+                    out[t * outStride + to] = ReductionOrder.tree(lanes, 0);
+                    out[b * outStride + to] = ReductionOrder.tree(lanes, (b - t) * LANES);
+                    out[c * outStride + to] = ReductionOrder.tree(lanes, (c - t) * LANES);
+                    out[d * outStride + to] = ReductionOrder.tree(lanes, (d - t) * LANES);
                 }
             }
         }
@@ -79,10 +79,10 @@ abstract class RowKernel implements MatrixKernel {
                     x,
                     0,
                     lanes);
-            out[outColumn + r] = SumOrder.tree(lanes, 0);
-            out[outColumn + b] = SumOrder.tree(lanes, LANES);
-            out[outColumn + c] = SumOrder.tree(lanes, 2 * LANES);
-            out[outColumn + d] = SumOrder.tree(lanes, 3 * LANES);
+            out[outColumn + r] = ReductionOrder.tree(lanes, 0);
+            out[outColumn + b] = ReductionOrder.tree(lanes, LANES);
+            out[outColumn + c] = ReductionOrder.tree(lanes, 2 * LANES);
+            out[outColumn + d] = ReductionOrder.tree(lanes, 3 * LANES);
         }
     }
 }

@@ -8,7 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import jdk.incubator.vector.ByteVector;
 import jdk.incubator.vector.ShortVector;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.scalar.MXFP4;
 
@@ -40,7 +40,7 @@ final class RowMXFP4 implements RowLoop {
                 Lanes.levels(Lanes.lowHalves(w, block + BYTES).selectFrom(TABLE), group)
                         .mul(ShortVector.fromArray(LEVELS, others, at))
                         .add(Lanes.levels(Lanes.highHalves(w, block + BYTES).selectFrom(TABLE), group)
-                                .mul(ShortVector.fromArray(LEVELS, others, at + SumOrder.LANES)))
+                                .mul(ShortVector.fromArray(LEVELS, others, at + ReductionOrder.LANES)))
                         .intoArray(products, part * BlockSums.PRODUCTS + group * LEVEL_WIDTH);
             }
         }

@@ -7,7 +7,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 
 /** The decode loop for {@link shoal.bridge.kernel.scalar.Q3_K}. */
 final class RowQ3_K implements RowLoop {
@@ -33,10 +33,10 @@ final class RowQ3_K implements RowLoop {
                     w,
                     offset,
                     half,
-                    side * SumOrder.LANES,
+                    side * ReductionOrder.LANES,
                     blocks,
                     others,
-                    other + 128 * half + SumOrder.LANES * side,
+                    other + 128 * half + ReductionOrder.LANES * side,
                     sums.products,
                     (BlockSums.HALVES * side + 4 * half) * BlockSums.PRODUCTS);
         }

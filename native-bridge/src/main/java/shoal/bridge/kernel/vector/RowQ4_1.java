@@ -7,7 +7,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /** The decode loop for {@link shoal.bridge.kernel.scalar.Q4_1}. */
@@ -45,7 +45,7 @@ final class RowQ4_1 implements RowLoop {
                 pairs.and((short) 15)
                         .mul(ShortVector.fromArray(LEVELS, others, at))
                         .add(pairs.lanewise(VectorOperators.LSHR, 4)
-                                .mul(ShortVector.fromArray(LEVELS, others, at + SumOrder.LANES)))
+                                .mul(ShortVector.fromArray(LEVELS, others, at + ReductionOrder.LANES)))
                         .intoArray(products, part * BlockSums.PRODUCTS + group * LEVEL_WIDTH);
             }
         }

@@ -7,7 +7,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /** The decode loop for {@link shoal.bridge.kernel.scalar.Q5_0}. */
@@ -42,7 +42,7 @@ final class RowQ5_0 implements RowLoop {
                         .add(pairs.lanewise(VectorOperators.LSHR, 4)
                                 .or(Lanes.fifthBits(tops >>> 16, group))
                                 .sub((short) 16)
-                                .mul(ShortVector.fromArray(LEVELS, others, at + SumOrder.LANES)))
+                                .mul(ShortVector.fromArray(LEVELS, others, at + ReductionOrder.LANES)))
                         .intoArray(products, part * BlockSums.PRODUCTS + group * LEVEL_WIDTH);
             }
         }

@@ -7,7 +7,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /** The decode loop for {@link shoal.bridge.kernel.scalar.Q5_K}. */
@@ -42,15 +42,15 @@ final class RowQ5_K implements RowLoop {
                 int at = other + part * HostBuffer.BLOCK + group * LEVEL_WIDTH;
                 int to = part * BlockSums.PRODUCTS + group * LEVEL_WIDTH;
                 ShortVector first = Lanes.unsignedLevels(w, bytes, group);
-                ShortVector second = Lanes.unsignedLevels(w, bytes + SumOrder.LANES, group);
+                ShortVector second = Lanes.unsignedLevels(w, bytes + ReductionOrder.LANES, group);
                 ShortVector firstTops = noTops(w, block + TOPS, group, part & 7);
-                ShortVector secondTops = noTops(w, block + TOPS + SumOrder.LANES, group, part & 7);
+                ShortVector secondTops = noTops(w, block + TOPS + ReductionOrder.LANES, group, part & 7);
                 first.and((short) 15)
                         .sub(firstTops.and((short) 16))
                         .mul(ShortVector.fromArray(LEVELS, others, at))
                         .add(second.and((short) 15)
                                 .sub(secondTops.and((short) 16))
-                                .mul(ShortVector.fromArray(LEVELS, others, at + SumOrder.LANES)))
+                                .mul(ShortVector.fromArray(LEVELS, others, at + ReductionOrder.LANES)))
                         .intoArray(products, to);
                 first.lanewise(VectorOperators.LSHR, 4)
                         .sub(firstTops.lanewise(VectorOperators.LSHR, 1).and((short) 16))
@@ -59,7 +59,7 @@ final class RowQ5_K implements RowLoop {
                                 .sub(secondTops
                                         .lanewise(VectorOperators.LSHR, 1)
                                         .and((short) 16))
-                                .mul(ShortVector.fromArray(LEVELS, others, at + HostBuffer.BLOCK + SumOrder.LANES)))
+                                .mul(ShortVector.fromArray(LEVELS, others, at + HostBuffer.BLOCK + ReductionOrder.LANES)))
                         .intoArray(products, to + BlockSums.PRODUCTS);
             }
         }

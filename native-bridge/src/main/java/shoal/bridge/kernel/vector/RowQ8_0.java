@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /** The decode loop for {@link shoal.bridge.kernel.scalar.Q8_0}. */
@@ -35,8 +35,8 @@ final class RowQ8_0 implements RowLoop {
 
                 Lanes.signedLevels(w, block + BYTES, group)
                         .mul(ShortVector.fromArray(LEVELS, others, at))
-                        .add(Lanes.signedLevels(w, block + BYTES + SumOrder.LANES, group)
-                                .mul(ShortVector.fromArray(LEVELS, others, at + SumOrder.LANES)))
+                        .add(Lanes.signedLevels(w, block + BYTES + ReductionOrder.LANES, group)
+                                .mul(ShortVector.fromArray(LEVELS, others, at + ReductionOrder.LANES)))
                         .intoArray(products, part * BlockSums.PRODUCTS + group * LEVEL_WIDTH);
             }
         }

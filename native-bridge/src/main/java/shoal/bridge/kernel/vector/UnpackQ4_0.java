@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.gguf.GgmlType;
 
 /** Unpacks {@link shoal.bridge.kernel.scalar.Q4_0}. */
@@ -43,7 +43,7 @@ final class UnpackQ4_0 implements Unpacker {
             int low = at + group * LEVEL_WIDTH;
             ShortVector pairs = Lanes.unsignedLevels(w, block + 2, group);
             pairs.and((short) 15).sub((short) 8).intoArray(to.levels, low);
-            pairs.lanewise(VectorOperators.LSHR, 4).sub((short) 8).intoArray(to.levels, low + SumOrder.LANES);
+            pairs.lanewise(VectorOperators.LSHR, 4).sub((short) 8).intoArray(to.levels, low + ReductionOrder.LANES);
         }
     }
 }

@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.codec.gguf.GgmlType;
 
@@ -40,8 +40,8 @@ final class UnpackQ4_K implements Unpacker {
     private static void unpackBlock(MemorySegment w, long block, UnpackedRows to, int at) {
         for (int half = 0; half < 8; half++) {
             for (int group = 0; group < LEVEL_GROUPS; group++) {
-                int low = at + half / 2 * 64 + half % 2 * SumOrder.LANES + group * LEVEL_WIDTH;
-                ShortVector pairs = Lanes.unsignedLevels(w, block + LEVELS + half * SumOrder.LANES, group);
+                int low = at + half / 2 * 64 + half % 2 * ReductionOrder.LANES + group * LEVEL_WIDTH;
+                ShortVector pairs = Lanes.unsignedLevels(w, block + LEVELS + half * ReductionOrder.LANES, group);
                 pairs.and((short) 15).intoArray(to.levels, low);
                 pairs.lanewise(VectorOperators.LSHR, 4).intoArray(to.levels, low + HostBuffer.BLOCK);
             }

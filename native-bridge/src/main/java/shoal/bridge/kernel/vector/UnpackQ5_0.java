@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.gguf.GgmlType;
 
 /** Unpacks {@link shoal.bridge.kernel.scalar.Q5_0}. */
@@ -50,7 +50,7 @@ final class UnpackQ5_0 implements Unpacker {
             pairs.lanewise(VectorOperators.LSHR, 4)
                     .or(Lanes.fifthBits(tops >>> 16, group))
                     .sub((short) 16)
-                    .intoArray(to.levels, low + SumOrder.LANES);
+                    .intoArray(to.levels, low + ReductionOrder.LANES);
         }
     }
 }

@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.gguf.GgmlType;
 
 /** Unpacks {@link shoal.bridge.kernel.scalar.Q5_1}. */
@@ -47,7 +47,7 @@ final class UnpackQ5_1 implements Unpacker {
             pairs.and((short) 15).or(Lanes.fifthBits(tops, group)).intoArray(to.levels, low);
             pairs.lanewise(VectorOperators.LSHR, 4)
                     .or(Lanes.fifthBits(tops >>> 16, group))
-                    .intoArray(to.levels, low + SumOrder.LANES);
+                    .intoArray(to.levels, low + ReductionOrder.LANES);
         }
     }
 }

@@ -6,7 +6,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 import java.lang.foreign.MemorySegment;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.codec.gguf.GgmlType;
 
@@ -41,10 +41,10 @@ final class UnpackQ5_K implements Unpacker {
     private static void unpackBlock(MemorySegment w, long block, UnpackedRows to, int at) {
         for (int half = 0; half < 8; half++) {
             int pair = half / 2;
-            int side = half % 2 * SumOrder.LANES;
+            int side = half % 2 * ReductionOrder.LANES;
             for (int group = 0; group < LEVEL_GROUPS; group++) {
                 int low = at + pair * 64 + side + group * LEVEL_WIDTH;
-                ShortVector pairs = Lanes.unsignedLevels(w, block + LEVELS + half * SumOrder.LANES, group);
+                ShortVector pairs = Lanes.unsignedLevels(w, block + LEVELS + half * ReductionOrder.LANES, group);
                 ShortVector tops =
                         Lanes.unsignedLevels(w, block + TOPS + side, group).lanewise(VectorOperators.LSHR, 2 * pair);
                 pairs.and((short) 15)

@@ -8,7 +8,7 @@ import java.lang.foreign.ValueLayout;
 import java.util.Arrays;
 import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorOperators;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.gguf.GgmlType;
 
 /** Unpacks {@link shoal.bridge.kernel.scalar.Q6_K}. */
@@ -57,7 +57,7 @@ final class UnpackQ6_K implements Unpacker {
         for (int i = 0; i < 4; i++) {
             // 16 bytes of upper bits serve four parts, as do twice 16 of lower ones
             int half = i / 2;
-            int side = i % 2 * SumOrder.LANES;
+            int side = i % 2 * ReductionOrder.LANES;
             for (int group = 0; group < LEVEL_GROUPS; group++) {
                 int start = at + 128 * half + side + group * LEVEL_WIDTH;
                 ShortVector first = Lanes.unsignedLevels(w, block + 64L * half + side, group);

@@ -4,7 +4,7 @@ import static shoal.bridge.kernel.vector.Lanes.LEVEL_GROUPS;
 import static shoal.bridge.kernel.vector.Lanes.LEVEL_WIDTH;
 
 import java.lang.foreign.MemorySegment;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.gguf.GgmlType;
 
 /** Unpacks {@link shoal.bridge.kernel.scalar.Q8_0}. */
@@ -35,7 +35,7 @@ final class UnpackQ8_0 implements Unpacker {
         for (int group = 0; group < LEVEL_GROUPS; group++) {
             int low = at + group * LEVEL_WIDTH;
             Lanes.signedLevels(w, block + 2, group).intoArray(to.levels, low);
-            Lanes.signedLevels(w, block + 18, group).intoArray(to.levels, low + SumOrder.LANES);
+            Lanes.signedLevels(w, block + 18, group).intoArray(to.levels, low + ReductionOrder.LANES);
         }
     }
 }

@@ -12,7 +12,7 @@ import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Exponential;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.HostSequence;
 import shoal.bridge.kernel.scalar.ScalarOperations;
@@ -31,7 +31,7 @@ final class VectorAttention {
     private float[] page = new float[0];
     private float[] scores = new float[0];
     private float[] inverses = new float[0];
-    private final float[] lanes = new float[SumOrder.LANES];
+    private final float[] lanes = new float[ReductionOrder.LANES];
     private final int[] offsets = new int[TOGETHER];
     private final int[] places = new int[TOGETHER];
 
@@ -168,7 +168,7 @@ final class VectorAttention {
         for (int group = 0; group < GROUPS; group++) {
             exponentials(scores, at + group * WIDTH, at + stride, max, lanes, group * WIDTH);
         }
-        float sum = SumOrder.tree(lanes, 0);
+        float sum = ReductionOrder.tree(lanes, 0);
         return sinks == null ? sum : sum + Exponential.exp(sinks[head] - max);
     }
 
@@ -188,7 +188,7 @@ final class VectorAttention {
 
     private static void exponentials(float[] scores, int from, int end, float max, float[] lanes, int lane) {
         FloatVector sum = FloatVector.zero(FLOATS);
-        for (int i = from; i < end; i += SumOrder.LANES) {
+        for (int i = from; i < end; i += ReductionOrder.LANES) {
             FloatVector power = VectorExponential.exp(
                     FloatVector.fromArray(FLOATS, scores, i).sub(max));
             power.intoArray(scores, i);
@@ -338,7 +338,7 @@ final class VectorAttention {
 
     /** Scale and 32 levels, again and again. */
     private static void valueBlocks(MemorySegment from, long at, float[] to, int count) {
-        for (int i = 0; i < count; i += SumOrder.LANES) {
+        for (int i = 0; i < count; i += ReductionOrder.LANES) {
             long block = at + (long) (i / BLOCK) * (Short.BYTES + BLOCK);
             float scale = Lanes.half(from, block);
             for (int group = 0; group < GROUPS; group++) {

@@ -8,7 +8,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.ByteOrder;
 import jdk.incubator.vector.FloatVector;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 
 /** Rows of BF16, the upper halves of F32. */
@@ -21,13 +21,13 @@ final class VectorBF16 extends RowKernel {
     @Override
     void fourRows(MemorySegment w, long a, long b, long c, long d, int columns, HostBuffer x, int t, float[] lanes) {
         float[] values = x.values();
-        int whole = columns / SumOrder.LANES * SumOrder.LANES;
+        int whole = columns / ReductionOrder.LANES * ReductionOrder.LANES;
         for (int group = 0; group < GROUPS; group++) {
             FloatVector sumA = FloatVector.zero(FLOATS);
             FloatVector sumB = FloatVector.zero(FLOATS);
             FloatVector sumC = FloatVector.zero(FLOATS);
             FloatVector sumD = FloatVector.zero(FLOATS);
-            for (int column = group * WIDTH; column < whole; column += SumOrder.LANES) {
+            for (int column = group * WIDTH; column < whole; column += ReductionOrder.LANES) {
                 FloatVector v = FloatVector.fromArray(FLOATS, values, t * columns + column);
                 long offset = (long) column * BYTES;
                 sumA = Lanes.brainHalves(w, a + offset).fma(v, sumA);
@@ -36,9 +36,9 @@ final class VectorBF16 extends RowKernel {
                 sumD = Lanes.brainHalves(w, d + offset).fma(v, sumD);
             }
             sumA.intoArray(lanes, group * WIDTH);
-            sumB.intoArray(lanes, SumOrder.LANES + group * WIDTH);
-            sumC.intoArray(lanes, 2 * SumOrder.LANES + group * WIDTH);
-            sumD.intoArray(lanes, 3 * SumOrder.LANES + group * WIDTH);
+            sumB.intoArray(lanes, ReductionOrder.LANES + group * WIDTH);
+            sumC.intoArray(lanes, 2 * ReductionOrder.LANES + group * WIDTH);
+            sumD.intoArray(lanes, 3 * ReductionOrder.LANES + group * WIDTH);
         }
         for (int column = whole; column < columns; column++) {
             long offset = (long) column * BYTES;
@@ -54,13 +54,13 @@ final class VectorBF16 extends RowKernel {
     @Override
     void fourTokens(MemorySegment w, long row, int columns, HostBuffer x, int a, int b, int c, int d, float[] lanes) {
         float[] values = x.values();
-        int whole = columns / SumOrder.LANES * SumOrder.LANES;
+        int whole = columns / ReductionOrder.LANES * ReductionOrder.LANES;
         for (int group = 0; group < GROUPS; group++) {
             FloatVector sumA = FloatVector.zero(FLOATS);
             FloatVector sumB = FloatVector.zero(FLOATS);
             FloatVector sumC = FloatVector.zero(FLOATS);
             FloatVector sumD = FloatVector.zero(FLOATS);
-            for (int column = group * WIDTH; column < whole; column += SumOrder.LANES) {
+            for (int column = group * WIDTH; column < whole; column += ReductionOrder.LANES) {
                 FloatVector weight = Lanes.brainHalves(w, row + (long) column * BYTES);
                 sumA = weight.fma(FloatVector.fromArray(FLOATS, values, a * columns + column), sumA);
                 sumB = weight.fma(FloatVector.fromArray(FLOATS, values, b * columns + column), sumB);
@@ -68,9 +68,9 @@ final class VectorBF16 extends RowKernel {
                 sumD = weight.fma(FloatVector.fromArray(FLOATS, values, d * columns + column), sumD);
             }
             sumA.intoArray(lanes, group * WIDTH);
-            sumB.intoArray(lanes, SumOrder.LANES + group * WIDTH);
-            sumC.intoArray(lanes, 2 * SumOrder.LANES + group * WIDTH);
-            sumD.intoArray(lanes, 3 * SumOrder.LANES + group * WIDTH);
+            sumB.intoArray(lanes, ReductionOrder.LANES + group * WIDTH);
+            sumC.intoArray(lanes, 2 * ReductionOrder.LANES + group * WIDTH);
+            sumD.intoArray(lanes, 3 * ReductionOrder.LANES + group * WIDTH);
         }
         for (int column = whole; column < columns; column++) {
             float weight = value(w, row + (long) column * BYTES);

@@ -9,7 +9,7 @@ import jdk.incubator.vector.FloatVector;
 import jdk.incubator.vector.IntVector;
 import jdk.incubator.vector.VectorOperators;
 import shoal.bridge.kernel.Exponential;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.LevelProducts;
 import shoal.bridge.kernel.host.PowerOfTwo;
 
@@ -155,7 +155,7 @@ final class VectorLevelProducts implements LevelProducts {
                     .mul(rounded.reinterpretAsInts()
                             .lanewise(VectorOperators.LSHL, 23)
                             .reinterpretAsFloats());
-            int lane = p % SumOrder.LANES;
+            int lane = p % ReductionOrder.LANES;
             FloatVector.fromArray(FLOATS, totals, lane).add(share).intoArray(totals, lane);
             share.mul(FloatVector.fromArray(FLOATS, scales, p)).intoArray(scores, p);
         }
@@ -174,13 +174,13 @@ final class VectorLevelProducts implements LevelProducts {
 
     @Override
     public float dot(float[] x, float[] y, int at, int size, float[] lanes) {
-        for (int lane = 0; lane < SumOrder.LANES; lane += WIDTH) {
+        for (int lane = 0; lane < ReductionOrder.LANES; lane += WIDTH) {
             FloatVector sum = FloatVector.zero(FLOATS);
-            for (int c = lane; c < size; c += SumOrder.LANES) {
+            for (int c = lane; c < size; c += ReductionOrder.LANES) {
                 sum = FloatVector.fromArray(FLOATS, x, c).fma(FloatVector.fromArray(FLOATS, y, at + c), sum);
             }
             sum.intoArray(lanes, lane);
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 }

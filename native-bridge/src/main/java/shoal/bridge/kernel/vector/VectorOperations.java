@@ -12,7 +12,7 @@ import jdk.incubator.vector.FloatVector;
 import shoal.bridge.kernel.ActivationScale;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Op;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.AttentionBlock;
 import shoal.bridge.kernel.host.CachedRows;
 import shoal.bridge.kernel.host.ComputePool;
@@ -27,7 +27,7 @@ import shoal.codec.gguf.GgmlType;
 
 /** The sums of {@link ScalarOperations}, to the bit. A type without a kernel here runs on the plain loops. */
 public final class VectorOperations implements HostOperations {
-    private static final int LANES = SumOrder.LANES;
+    private static final int LANES = ReductionOrder.LANES;
 
     private final ScalarOperations scalar = new ScalarOperations();
     private final ThreadLocal<VectorAttention> attention = ThreadLocal.withInitial(VectorAttention::new);
@@ -136,7 +136,7 @@ public final class VectorOperations implements HostOperations {
         for (int c = whole; c < size; c++) {
             lanes[c - whole] += values[offset + c];
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 
     @Override
@@ -155,7 +155,7 @@ public final class VectorOperations implements HostOperations {
             float v = values[offset + c];
             lanes[c - whole] = Math.fma(v, v, lanes[c - whole]);
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 
     @Override
@@ -202,7 +202,7 @@ public final class VectorOperations implements HostOperations {
             }
             sum.intoArray(lanes, group * WIDTH);
         }
-        return SumOrder.tree(lanes, 0);
+        return ReductionOrder.tree(lanes, 0);
     }
 
     private static void silu(float[] gate, float[] up, int from, int to) {

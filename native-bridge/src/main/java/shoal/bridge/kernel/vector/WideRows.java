@@ -23,7 +23,7 @@ import jdk.incubator.vector.ShortVector;
 import jdk.incubator.vector.VectorMask;
 import jdk.incubator.vector.VectorShuffle;
 import jdk.incubator.vector.VectorSpecies;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.bridge.kernel.host.HostBuffer;
 import shoal.bridge.kernel.host.HostWeights;
 
@@ -60,7 +60,7 @@ abstract class WideRows implements MatrixKernel {
 
     static final VectorMask<Integer> ODD_LANES = VectorMask.fromLong(INTS, 0xaaaa);
 
-    // The tree of SumOrder, for lanes in the order of block().
+    // The tree of ReductionOrder, for lanes in the order of block().
     private static final VectorShuffle<Float> TREE_8 = VectorShuffle.fromOp(FLOATS, lane -> lane ^ 1);
     private static final VectorShuffle<Float> TREE_4 = VectorShuffle.fromOp(FLOATS, lane -> lane ^ 2);
     private static final VectorShuffle<Float> TREE_2 = VectorShuffle.fromOp(FLOATS, lane -> lane ^ 8);
@@ -75,7 +75,7 @@ abstract class WideRows implements MatrixKernel {
     /** Pieces whose results are kept at once: 2 KiB, since activations and weights need L1 too. */
     private static final int KEPT = 16;
 
-    private static final int GROUP = SumOrder.LANES;
+    private static final int GROUP = ReductionOrder.LANES;
 
     // A scalar shift count is moved to a register for each shift, which then takes two operations. Elsewhere a scalar
     // would do, but C1 needs twice the room for it.
@@ -256,7 +256,7 @@ abstract class WideRows implements MatrixKernel {
         }
     }
 
-    /** Adds each row's lanes as {@link SumOrder#tree} does, and leaves the rows' results beside each other in place of the first lanes. */
+    /** Adds each row's lanes as {@link ReductionOrder#tree} does, and leaves the rows' results beside each other in place of the first lanes. */
     private static void addRows(long lanes) {
         for (int row = 0; row < ROWS; row += 4) {
             long at = (lanes + (long) row * VECTOR_BYTES) & ADDRESS;

@@ -14,10 +14,10 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.SwarmModel;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelState;
 import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.serving.Users;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.ApiKeyAuthenticator;
@@ -59,12 +59,12 @@ record StatusRoutes(
         models.clusterView()
                 .about(request, name)
                 .compose(swarm -> {
-                    SwarmPicture.Overview model = swarm.overview(name);
+                    ClusterState.Overview model = swarm.overview(name);
                     CommandBus here =
                             swarm.alone().cardsOf(model.file()).findAny().isEmpty()
                                     ? null
                                     : models.here().orSearching(model.file());
-                    Predicate<CoordinatorCard> knowsMore = card -> card.file().equals(model.file())
+                    Predicate<CoordinatorStatus> knowsMore = card -> card.file().equals(model.file())
                             && !swarm.self().equals(model.leader())
                             && (card.leads() || here == null);
                     return models.proxy()
@@ -121,7 +121,7 @@ record StatusRoutes(
     }
 
     /** Programs look for the name that they have asked, so each name of the weights has an entry. */
-    private Stream<JsonNode> names(SwarmPicture swarm, ModelState state) {
+    private Stream<JsonNode> names(ClusterState swarm, ModelState state) {
         String name =
                 models.clusterView().stored(state.file()).map(SwarmModel::name).orElse(state.file());
         return Stream.concat(
@@ -218,7 +218,7 @@ record StatusRoutes(
         }
         models.clusterView()
                 .about(request, "")
-                .map(SwarmPicture::health)
+                .map(ClusterState::health)
                 .onFailure(request::fail)
                 .onSuccess(state -> {
                     ObjectNode health = JsonResponses.object().put("status", state.ready() ? "ok" : "not ready");

@@ -17,7 +17,7 @@ import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.gguf.TensorInfo;
 import shoal.core.placement.CutCosts;
-import shoal.core.placement.Fitting;
+import shoal.core.placement.ContextFitting;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.PlacementPlanner;
 import shoal.verticles.hub.ModelCatalogue;
@@ -75,7 +75,7 @@ public record ModelRequirements(
                 .mapToObj(i -> new PlacementPlanner.Candidate(
                         PlacementForecast.id("machine " + i), memoryBytes.get(i), Set.of(), null))
                 .toList();
-        return Fitting.dense(List.of(new Fitting.Cut(
+        return ContextFitting.dense(List.of(new ContextFitting.Cut(
                         parts,
                         new PlacementPlanner.Question(
                                 parts.stream()

@@ -12,7 +12,7 @@ import shoal.codec.base.ByteSize;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.codec.gguf.LayerWeights;
-import shoal.core.placement.Fitting;
+import shoal.core.placement.ContextFitting;
 import shoal.core.placement.PlacementPlanner;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
@@ -45,9 +45,9 @@ public record PlacementForecast(List<String> machines, long missingBytes, int sh
                 1,
                 false,
                 model.costs());
-        Fitting.Fit fit;
+        ContextFitting.Fit fit;
         try {
-            fit = Fitting.dense(List.of(new Fitting.Cut(model.parts(), question)))
+            fit = ContextFitting.dense(List.of(new ContextFitting.Cut(model.parts(), question)))
                     .place();
         } catch (PlacementPlanner.NoPlacementException refusal) {
             return new PlacementForecast(

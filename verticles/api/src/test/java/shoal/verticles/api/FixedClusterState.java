@@ -7,10 +7,10 @@ import java.util.Objects;
 import java.util.function.Supplier;
 import shoal.codec.base.NodeId;
 import shoal.core.models.SwarmModel;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.Inventory;
-import shoal.core.lifecycle.SwarmPicture;
-import shoal.codec.wire.Duty;
+import shoal.core.lifecycle.ClusterState;
+import shoal.codec.wire.CoordinatorState;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.StatusMessage;
@@ -28,14 +28,14 @@ final class FixedClusterState {
         bus.answerLocally(BusAddresses.SWARM_STATE, _ -> Future.succeededFuture(states.get()));
         bus.answerLocally(BusAddresses.CLUSTER_STATE, _ -> {
             StatusMessage.SwarmState state = states.get();
-            var card = new CoordinatorCard(
+            var card = new CoordinatorStatus(
                     self,
                     Objects.requireNonNullElse(state.model(), ""),
                     state.facts(),
-                    state.ready() ? Duty.SERVING : Duty.NOT_READY,
+                    state.ready() ? CoordinatorState.SERVING : CoordinatorState.NOT_READY,
                     state.ready(),
                     state.trouble());
-            return Future.succeededFuture(new SwarmPicture(
+            return Future.succeededFuture(new ClusterState(
                     self,
                     new Inventory(List.of(), true, true, models.get()),
                     Map.of(),

@@ -20,7 +20,7 @@ import shoal.engine.model.StageSettings;
 import shoal.engine.arch.Architectures;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
 import shoal.verticles.mesh.MeshPort;
 
@@ -39,7 +39,7 @@ final class LossyGroup {
                         file, Architectures.config(file.header()).allLayers(), StageSettings.of(kernels))) {
             float[] alone = generate(stage);
             MeshPort.Seat seat = port.seat(Hash256.ZERO, 1);
-            GroupLeader leader = GroupLeader.of(stage.compiled(), Deal.even(2), true, Serves.ALL);
+            GroupLeader leader = GroupLeader.of(stage.compiled(), RowShares.even(2), true, Serves.ALL);
             leader.use(
                     port.seat(Hash256.ZERO, 0).link(Set.of(), Map.of(1, new Endpoint("127.0.0.1", port.port()))),
                     _ -> {},
@@ -47,7 +47,7 @@ final class LossyGroup {
             Mesh mesh = seat.link(Set.of(0), Map.of());
             HelperStage helper = kernels.helper(
                     Architectures.program(file, stage.range(), StageSettings.of(kernels)),
-                    Deal.even(2),
+                    RowShares.even(2),
                     1,
                     Offload.NONE);
             Thread serving = Thread.ofPlatform().start(() -> helper.serve(mesh, stage.contextLength(), _ -> {}));

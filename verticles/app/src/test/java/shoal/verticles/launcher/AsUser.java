@@ -13,7 +13,7 @@ import shoal.codec.wire.StreamKind;
 public record AsUser(Machine.Running coordinator, String user) {
     /** @param body empty for a GET */
     public String ask(String path, String body) {
-        var ask = new ProxyFrame.DoorAsk(
+        var ask = new ProxyFrame.ProxiedAsk(
                 body.isEmpty() ? "GET" : "POST",
                 path,
                 "",
@@ -23,7 +23,7 @@ public record AsUser(Machine.Running coordinator, String user) {
         coordinator
                 .peers()
                 .connect(coordinator.peers().nodeId())
-                .compose(peer -> peer.open(StreamKind.DOOR))
+                .compose(peer -> peer.open(StreamKind.PROXY))
                 .onFailure(whole::tryFail)
                 .onSuccess(stream -> {
                     Buffer answer = Buffer.buffer();
@@ -33,7 +33,7 @@ public record AsUser(Machine.Running coordinator, String user) {
                         stream.end();
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer some)) {
+                        if (frame instanceof ProxyFrame.ProxiedBytes(ByteBuffer some)) {
                             answer.appendBytes(Frame.copy(some));
                         }
                     });

@@ -5,14 +5,14 @@ import shoal.codec.wire.StopReason;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Leads one answer through its checkpoints: when the stages must sign, which tokens the client may have, and where the answer is redone
  * from. A token that the client has is never taken back or changed; if redoing gives another one, the answer fails. Counts and indices
  * are of generated tokens.
  */
-public final class Checkpoints implements Machine<Checkpoints.Input, Checkpoints.Effect> {
+public final class Checkpoints implements StateMachine<Checkpoints.Input, Checkpoints.Effect> {
     /** An answer fails when it was redone this often without progress. */
     public static final int MAX_REDOS = 5;
 

@@ -4,14 +4,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Backoff;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Decides when a machine gives way to its user's other programs, in two steps. Within seconds it computes only with the cores that they
  * leave. If they go on needing most of the processor, or its memory, it stands back: it computes only where the other machines cannot
  * hold the model. The first step costs nothing to undo, and the second moves gigabytes, so that one is slow both ways.
  */
-public final class Courtesy implements Machine<Courtesy.Input, Courtesy.Effect> {
+public final class Courtesy implements StateMachine<Courtesy.Input, Courtesy.Effect> {
     public static final double NO_LIMIT = Double.POSITIVE_INFINITY;
 
     /** Less than this is a desktop at rest, or the client that shows the answer. A busy thread gets more even on a full machine. */

@@ -23,7 +23,7 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
@@ -35,7 +35,7 @@ import shoal.codec.wire.SignedRecord;
  * ids that the transport has proven. An endpoint from a referral is a hint until the node there has answered. It works
  * in a network of two nodes, and without a settling time.
  */
-public final class Dht implements Machine<Dht.Input, Dht.Effect> {
+public final class Dht implements StateMachine<Dht.Input, Dht.Effect> {
     /** A query without an answer fails after this time. */
     public static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
 

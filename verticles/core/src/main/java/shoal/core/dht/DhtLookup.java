@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.TreeMap;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 
 /**
@@ -17,7 +17,7 @@ import shoal.codec.base.NodeId;
  * own table, and the closest that each answer names. An honest chain of referrals then ends only where all leads of its
  * nodes are malicious.
  */
-final class DhtLookup implements Machine<DhtLookup.Input, DhtLookup.Effect> {
+final class DhtLookup implements StateMachine<DhtLookup.Input, DhtLookup.Effect> {
     static final int ALPHA = 3;
 
     /**

@@ -3,7 +3,7 @@ package shoal.core.failover;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * The failure detector for one machine. Heartbeats go out at a steady pace, and each reply is a sign of life. The
@@ -15,7 +15,7 @@ import shoal.codec.base.Machine;
  * detectors (Hayashibara et al., "The φ accrual failure detector", SRDS 2004). It uses the longest recent silence
  * instead of a normal distribution, which a loaded machine does not follow.
  */
-public final class Liveness implements Machine<Liveness.Input, Liveness.Effect> {
+public final class Liveness implements StateMachine<Liveness.Input, Liveness.Effect> {
     /** What can happen. */
     public sealed interface Input {
         /** Heartbeats can be sent, for the first time or again. */

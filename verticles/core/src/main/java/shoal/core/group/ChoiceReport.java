@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.NodeSpeeds;
 import shoal.core.placement.PlacementPlan;
@@ -126,7 +126,7 @@ public record ChoiceReport(
         var groups = new ArrayList<Map<String, Object>>();
         double exchangeNanos = 0;
         for (int stage = 0; stage < plan.crews().size(); stage++) {
-            Crew crew = plan.crews().get(stage);
+            StageGroup crew = plan.crews().get(stage);
             if (crew.isGroup()) {
                 StageWork work = question.stages().get(stage).work();
                 TensorParallelCostModel.Time time = cost.balanced(stage, crew);
@@ -161,15 +161,15 @@ public record ChoiceReport(
         return option;
     }
 
-    private Map<String, Object> member(StageWork work, Crew crew, int rank) {
+    private Map<String, Object> member(StageWork work, StageGroup crew, int rank) {
         var member = new LinkedHashMap<String, Object>();
         member.put("node", names.apply(crew.members().get(rank)));
-        member.put("share", (double) Division.asPlanned(crew.deal()).share(rank) / Deal.WHOLE);
+        member.put("share", (double) Division.asPlanned(crew.deal()).share(rank) / RowShares.WHOLE);
         member.put("memory_bytes", work.memoryBytes(crew, rank));
         return member;
     }
 
-    private static Map<String, Object> measured(GroupMessage.Standing leader, Crew crew) {
+    private static Map<String, Object> measured(GroupMessage.Standing leader, StageGroup crew) {
         var measured = new LinkedHashMap<String, Object>();
         GroupFigures figures = leader.figures();
         measured.put(
@@ -187,7 +187,7 @@ public record ChoiceReport(
             measured.put(
                     "shares",
                     figures.shares().stream()
-                            .map(share -> (double) share / Deal.WHOLE)
+                            .map(share -> (double) share / RowShares.WHOLE)
                             .toList());
         }
         return measured;
@@ -205,7 +205,7 @@ public record ChoiceReport(
             }
         }
         Set<NodeId> helping = plan.crews().stream()
-                .filter(Crew::isGroup)
+                .filter(StageGroup::isGroup)
                 .flatMap(crew -> crew.members().stream())
                 .collect(Collectors.toSet());
         for (NodeId node : question.nodes().keySet().stream().sorted().toList()) {

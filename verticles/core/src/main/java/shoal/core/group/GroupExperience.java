@@ -1,7 +1,7 @@
 package shoal.core.group;
 
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage;
@@ -144,7 +144,7 @@ public final class GroupExperience {
                 .mapToLong(rank -> figures.tokens().get(rank) - before.get(rank))
                 .max()
                 .orElse(0);
-        boolean decodesAlone = figures.shares().getFirst() == Deal.WHOLE;
+        boolean decodesAlone = figures.shares().getFirst() == RowShares.WHOLE;
         if (decodesAlone && 2 * helped > all) {
             seen.gains.clear();
         } else if (figures.gainPercent() > 0) {

@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
 
 import java.util.List;
@@ -14,24 +14,24 @@ import shoal.core.placement.PlacementPlanner;
  * @param tokenNanos from a token to the next one of the same sequence, with the ways between the stages and the coordinator
  * @param busiestNanos what a token takes of the busiest node or machine. A member is busy during its group's exchanges too
  */
-public record GroupPlan(List<Crew> crews, long tokenNanos, long busiestNanos) {
+public record GroupPlan(List<StageGroup> crews, long tokenNanos, long busiestNanos) {
     public GroupPlan {
         crews = List.copyOf(crews);
     }
 
     /** @param members by rank; the leader alone if the stage has no group */
-    public record Crew(List<NodeId> members, Deal deal, Serves serves) {
-        public Crew {
+    public record StageGroup(List<NodeId> members, RowShares deal, Serves serves) {
+        public StageGroup {
             members = List.copyOf(members);
             serves = members.size() > 1 ? serves : Serves.ALL;
         }
 
-        public Crew(List<NodeId> members, Deal deal) {
+        public StageGroup(List<NodeId> members, RowShares deal) {
             this(members, deal, Serves.ALL);
         }
 
-        public static Crew alone(NodeId leader) {
-            return new Crew(List.of(leader), new Deal(List.of()));
+        public static StageGroup alone(NodeId leader) {
+            return new StageGroup(List.of(leader), new RowShares(List.of()));
         }
 
         public boolean isGroup() {
@@ -40,7 +40,7 @@ public record GroupPlan(List<Crew> crews, long tokenNanos, long busiestNanos) {
     }
 
     public boolean hasGroups() {
-        return crews.stream().anyMatch(Crew::isGroup);
+        return crews.stream().anyMatch(StageGroup::isGroup);
     }
 
     /** What is minimised, as in the placement of layers: the time in which each of so many sequences gets a token. */

@@ -11,7 +11,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.placement.NodeSpeeds;
 
 /** Decides which stages of a pipeline are computed together, by whom, and when running groups are dealt anew (docs/operate/PLACEMENT.md). */
@@ -31,7 +31,7 @@ public final class GroupPlanner {
     public static GroupPlan alone(GroupQuestion question) {
         return new TensorParallelCostModel(question)
                 .plan(question.stages().stream()
-                        .map(stage -> Crew.alone(stage.leader()))
+                        .map(stage -> StageGroup.alone(stage.leader()))
                         .toList());
     }
 
@@ -83,7 +83,7 @@ public final class GroupPlanner {
      *
      * @param running one for each stage
      */
-    public static GroupPlan plan(GroupQuestion question, List<Crew> running) {
+    public static GroupPlan plan(GroupQuestion question, List<StageGroup> running) {
         return plan(question, running, NodeSpeeds.ASSUMED_PROMPT_SPEEDUP);
     }
 
@@ -92,10 +92,10 @@ public final class GroupPlanner {
      *
      * @param promptSpeedup as {@link NodeSpeeds#promptSpeedup}
      */
-    public static GroupPlan plan(GroupQuestion question, List<Crew> running, double promptSpeedup) {
+    public static GroupPlan plan(GroupQuestion question, List<StageGroup> running, double promptSpeedup) {
         var cost = new TensorParallelCostModel(question, promptSpeedup);
         GroupPlan fresh = plan(cost);
-        if (running.stream().noneMatch(Crew::isGroup) || !isAllowed(question, running)) {
+        if (running.stream().noneMatch(StageGroup::isGroup) || !isAllowed(question, running)) {
             return fresh;
         }
         GroupPlan kept = cost.plan(running);
@@ -165,7 +165,7 @@ public final class GroupPlanner {
         return offered;
     }
 
-    private static boolean isAllowed(GroupQuestion question, List<Crew> crews) {
+    private static boolean isAllowed(GroupQuestion question, List<StageGroup> crews) {
         for (int stage = 0; stage < crews.size(); stage++) {
             List<NodeId> members = crews.get(stage).members();
             for (int rank = 1; rank < members.size(); rank++) {
@@ -194,6 +194,6 @@ public final class GroupPlanner {
     }
 
     private static List<List<NodeId>> members(GroupPlan plan) {
-        return plan.crews().stream().map(Crew::members).toList();
+        return plan.crews().stream().map(StageGroup::members).toList();
     }
 }

@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.Serves;
 
@@ -60,22 +60,22 @@ public record StageWork(LayerRange layers, Weights weights, Heads heads, Experts
     }
 
     /** The memory that a member reads or keeps. A leader's file is mapped, so the rows that it gives away take none. */
-    public long memoryBytes(Deal deal, int rank) {
+    public long memoryBytes(RowShares deal, int rank) {
         if (rank > 0) {
             int ownHeads = deal.heads(rank, heads.count()).count();
-            return part(weights.rowBytes(), deal.share(rank).held(), Deal.WHOLE)
+            return part(weights.rowBytes(), deal.share(rank).held(), RowShares.WHOLE)
                     + part(heads.bytes() + heads.cacheBytes(), ownHeads, heads.count())
                     + part(experts.bytes(), deal.heldRows(rank, experts.count()).count(), experts.count());
         }
         Division division = Division.asPlanned(deal);
         return weights.keptBytes()
-                + part(weights.rowBytes(), division.share(0), Deal.WHOLE)
+                + part(weights.rowBytes(), division.share(0), RowShares.WHOLE)
                 + part(heads.bytes(), headsOf(division, 0), heads.count())
                 + part(experts.bytes(), expertsOf(division, 0), experts.count());
     }
 
     /** The same in a crew. A leader that computes some steps alone reads all of its rows, so it gives no memory away. */
-    long memoryBytes(GroupPlan.Crew crew, int rank) {
+    long memoryBytes(GroupPlan.StageGroup crew, int rank) {
         return rank == 0 && crew.serves() != Serves.ALL
                 ? weights.keptBytes() + tokenBytes()
                 : memoryBytes(crew.deal(), rank);
@@ -83,13 +83,13 @@ public record StageWork(LayerRange layers, Weights weights, Heads heads, Experts
 
     int headsOf(Division division, int rank) {
         return division.heads(rank, heads.count()).stream()
-                .mapToInt(Deal.Span::count)
+                .mapToInt(RowShares.Span::count)
                 .sum();
     }
 
     int expertsOf(Division division, int rank) {
         return division.rows(rank, experts.count()).stream()
-                .mapToInt(Deal.Span::count)
+                .mapToInt(RowShares.Span::count)
                 .sum();
     }
 

@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 
 import java.util.ArrayList;
@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.ToDoubleFunction;
 import shoal.codec.base.NodeId;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.NodeSpeeds;
 
@@ -58,14 +58,14 @@ final class TensorParallelCostModel {
                 / question.node(node).bytesPerSecond();
     }
 
-    Time of(int stage, Crew crew) {
+    Time of(int stage, StageGroup crew) {
         return crew.isGroup() && crew.serves().answers()
                 ? of(stage, crew.members(), Division.asPlanned(crew.deal()))
                 : new Time(aloneNanos(stage), 0);
     }
 
     /** A prompt's token sends as many bytes as an answer's, and takes a fraction of its arithmetic. So it needs a faster link. */
-    double promptNanos(int stage, Crew crew) {
+    double promptNanos(int stage, StageGroup crew) {
         if (!crew.isGroup() || !crew.serves().prompts()) {
             return aloneNanos(stage) / promptSpeedup;
         }
@@ -75,16 +75,16 @@ final class TensorParallelCostModel {
     }
 
     /** A prompt's chunks keep all stages busy at once, so its token takes what it takes of the busiest node or machine. */
-    double promptNanos(List<Crew> crews) {
+    double promptNanos(List<StageGroup> crews) {
         var busy = new HashMap<NodeId, Double>();
         for (int stage = 0; stage < crews.size(); stage++) {
-            Crew crew = crews.get(stage);
+            StageGroup crew = crews.get(stage);
             occupy(busy, crew, crew.serves().prompts(), promptNanos(stage, crew));
         }
         return busiest(busy);
     }
 
-    private static void occupy(Map<NodeId, Double> busy, Crew crew, boolean together, double nanos) {
+    private static void occupy(Map<NodeId, Double> busy, StageGroup crew, boolean together, double nanos) {
         (together ? crew.members() : crew.members().subList(0, 1))
                 .forEach(member -> busy.merge(member, nanos, Double::sum));
     }
@@ -103,7 +103,7 @@ final class TensorParallelCostModel {
         var eachExpert = new double[members.size()];
         for (int rank = 0; rank < members.size(); rank++) {
             double perByte = nanos(stage, members.get(rank)) / Math.max(1, work.readBytes());
-            rows = Math.max(rows, perByte * work.weights().rowBytes() * division.share(rank) / Deal.WHOLE);
+            rows = Math.max(rows, perByte * work.weights().rowBytes() * division.share(rank) / RowShares.WHOLE);
             heads = Math.max(
                     heads,
                     perByte
@@ -133,14 +133,14 @@ final class TensorParallelCostModel {
         }
         int others = members.size() - 1;
         double bytes = ((double) exchanges.sharedBytes() * largest * others
-                        + (double) exchanges.leaderBytes() * (Deal.WHOLE - division.share(0)))
-                / Deal.WHOLE;
+                        + (double) exchanges.leaderBytes() * (RowShares.WHOLE - division.share(0)))
+                / RowShares.WHOLE;
         return exchanges.count() * (way + others * MESSAGE_NANOS) / batchTokens
                 + bytes * (FRAMING * Byte.SIZE * 1e9 / bitsPerSecond + HANDLING_NANOS_PER_BYTE);
     }
 
-    /** As {@link #of(int, Crew)}, once {@code Balance} has moved the shares as far towards the members' speeds as the held rows allow. */
-    Time balanced(int stage, Crew crew) {
+    /** As {@link #of(int, StageGroup)}, once {@code Balance} has moved the shares as far towards the members' speeds as the held rows allow. */
+    Time balanced(int stage, StageGroup crew) {
         Time planned = of(stage, crew);
         if (!crew.isGroup() || !crew.serves().answers()) {
             return planned;
@@ -149,7 +149,7 @@ final class TensorParallelCostModel {
         return moved.nanos() < planned.nanos() ? moved : planned;
     }
 
-    private Division bySpeed(Crew crew) {
+    private Division bySpeed(StageGroup crew) {
         double all = crew.members().stream()
                 .mapToDouble(member -> question.node(member).bytesPerSecond())
                 .sum();
@@ -157,14 +157,14 @@ final class TensorParallelCostModel {
         for (int rank = 1; rank < crew.members().size(); rank++) {
             double speed = question.node(crew.members().get(rank)).bytesPerSecond();
             used.add(Math.clamp(
-                    Math.round(Deal.WHOLE * speed / all),
+                    Math.round(RowShares.WHOLE * speed / all),
                     1,
                     crew.deal().share(rank).held()));
         }
         return new Division(crew.deal(), used);
     }
 
-    GroupPlan plan(List<Crew> crews) {
+    GroupPlan plan(List<StageGroup> crews) {
         LinkTimes ways = question.network().ways();
         var busy = new HashMap<NodeId, Double>();
         NodeId before = question.network().coordinator();

@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
 
 import java.util.ArrayList;
@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 
 /**
  * Finds each stage's tensor-parallel helpers among its candidates. It picks them greedily, deals all stages, and picks again by what
@@ -60,7 +60,7 @@ final class TensorParallelSearch {
                             !node.equals(leader) && question.obstacle(stage).isEmpty())
                     .filter(node ->
                             question.obstacle(stage, List.of(leader), node).isEmpty())
-                    .limit(question.forced() ? Deal.MAX_HELPERS : MOST_CANDIDATES)
+                    .limit(question.forced() ? RowShares.MAX_HELPERS : MOST_CANDIDATES)
                     .toList());
         }
         return all;
@@ -69,7 +69,7 @@ final class TensorParallelSearch {
     GroupPlan among(List<List<NodeId>> candidates) {
         List<List<NodeId>> members = pick(candidates);
         for (int round = 0; ; round++) {
-            List<Crew> crews = assigner.deal(members);
+            List<StageGroup> crews = assigner.deal(members);
             Map<NodeId, Double> over = assigner.overfull(crews);
             List<List<NodeId>> next = !over.isEmpty()
                     ? relieved(crews, over)
@@ -86,11 +86,11 @@ final class TensorParallelSearch {
     }
 
     /** The fullest helper leaves the stage of which it has most. If only leaders are overfull, another helper does. */
-    private List<List<NodeId>> relieved(List<Crew> crews, Map<NodeId, Double> over) {
+    private List<List<NodeId>> relieved(List<StageGroup> crews, Map<NodeId, Double> over) {
         record Seat(int stage, int rank, double fullness, long bytes) {}
         var seats = new ArrayList<Seat>();
         for (int stage = 0; stage < crews.size(); stage++) {
-            Crew crew = crews.get(stage);
+            StageGroup crew = crews.get(stage);
             for (int rank = 1; rank < crew.members().size(); rank++) {
                 long bytes = question.stages().get(stage).work().memoryBytes(crew, rank);
                 seats.add(new Seat(stage, rank, over.getOrDefault(crew.members().get(rank), 0.0), bytes));
@@ -98,7 +98,7 @@ final class TensorParallelSearch {
         }
         Seat worst = Collections.max(
                 seats, Comparator.comparingDouble(Seat::fullness).thenComparingLong(Seat::bytes));
-        var members = new ArrayList<>(crews.stream().map(Crew::members).toList());
+        var members = new ArrayList<>(crews.stream().map(StageGroup::members).toList());
         var fewer = new ArrayList<>(members.get(worst.stage()));
         fewer.remove(worst.rank());
         members.set(worst.stage(), fewer);
@@ -136,14 +136,14 @@ final class TensorParallelSearch {
             }
             members = grown;
             double priced = nanos * Math.pow(HELPER_PRICE, members.size());
-            if (priced < least && nanos < worthwhile * nanos(stage, Crew.alone(members.getFirst()))) {
+            if (priced < least && nanos < worthwhile * nanos(stage, StageGroup.alone(members.getFirst()))) {
                 least = priced;
                 best = members;
             }
         }
     }
 
-    private double nanos(int stage, Crew crew) {
+    private double nanos(int stage, StageGroup crew) {
         return serves.answers() ? cost.of(stage, crew).nanos() : cost.promptNanos(stage, crew);
     }
 

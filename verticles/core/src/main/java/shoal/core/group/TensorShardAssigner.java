@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
 
 import java.util.ArrayList;
@@ -11,7 +11,7 @@ import java.util.TreeMap;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 
 /**
  * Assigns each member of a tensor-parallel group its share of the rows: by speed, and within each node's memory. The stages are
@@ -42,20 +42,20 @@ final class TensorShardAssigner {
         this.question = question;
         this.serves = serves;
         limits = memory(question.stages().stream()
-                .map(stage -> Crew.alone(stage.leader()))
+                .map(stage -> StageGroup.alone(stage.leader()))
                 .toList());
         question.nodes().forEach((id, node) -> limits.merge(id, node.memoryBytes(), Math::max));
     }
 
     /** One stage's shares without margins, by what the last {@link #deal} found of the nodes' memory. */
-    Crew sketch(int stage, List<NodeId> members) {
+    StageGroup sketch(int stage, List<NodeId> members) {
         return crew(stage, members, _ -> 0);
     }
 
     /** Deals all stages. If there is no deal that fits, {@link #overfull} tells so of the result. */
-    List<Crew> deal(List<List<NodeId>> members) {
+    List<StageGroup> deal(List<List<NodeId>> members) {
         usable.clear();
-        List<Crew> tight = crews(members, _ -> 0);
+        List<StageGroup> tight = crews(members, _ -> 0);
         for (int round = 0; round < MOST_ROUNDS; round++) {
             Map<NodeId, Double> over = overfull(tight);
             if (over.isEmpty()) {
@@ -68,10 +68,10 @@ final class TensorShardAssigner {
         return tight;
     }
 
-    private List<Crew> withMargins(List<List<NodeId>> members, List<Crew> tight) {
+    private List<StageGroup> withMargins(List<List<NodeId>> members, List<StageGroup> tight) {
         var halvings = new HashMap<NodeId, Integer>();
         for (int round = 0; round <= MARGIN_HALVINGS; round++) {
-            List<Crew> wide = crews(members, node -> {
+            List<StageGroup> wide = crews(members, node -> {
                 int halved = halvings.getOrDefault(node, 0);
                 return halved == MARGIN_HALVINGS ? 0 : MARGIN / (1 << halved);
             });
@@ -85,7 +85,7 @@ final class TensorShardAssigner {
     }
 
     /** The nodes that these crews give too much, with how many times their memory. */
-    Map<NodeId, Double> overfull(List<Crew> crews) {
+    Map<NodeId, Double> overfull(List<StageGroup> crews) {
         var over = new TreeMap<NodeId, Double>();
         memory(crews).forEach((node, bytes) -> {
             long limit = limits.getOrDefault(node, 0L);
@@ -96,10 +96,10 @@ final class TensorShardAssigner {
         return over;
     }
 
-    private Map<NodeId, Long> memory(List<Crew> crews) {
+    private Map<NodeId, Long> memory(List<StageGroup> crews) {
         var bytes = new HashMap<NodeId, Long>();
         for (int stage = 0; stage < crews.size(); stage++) {
-            Crew crew = crews.get(stage);
+            StageGroup crew = crews.get(stage);
             StageWork work = question.stages().get(stage).work();
             for (int rank = 0; rank < crew.members().size(); rank++) {
                 bytes.merge(crew.members().get(rank), work.memoryBytes(crew, rank), Long::sum);
@@ -108,30 +108,30 @@ final class TensorShardAssigner {
         return bytes;
     }
 
-    private List<Crew> crews(List<List<NodeId>> members, ToDoubleFunction<NodeId> margin) {
+    private List<StageGroup> crews(List<List<NodeId>> members, ToDoubleFunction<NodeId> margin) {
         return IntStream.range(0, members.size())
                 .mapToObj(stage -> crew(stage, members.get(stage), margin))
                 .toList();
     }
 
-    private Crew crew(int stage, List<NodeId> members, ToDoubleFunction<NodeId> margin) {
+    private StageGroup crew(int stage, List<NodeId> members, ToDoubleFunction<NodeId> margin) {
         double all =
                 members.stream().mapToDouble(member -> weight(stage, member)).sum();
         // Each member has one part at least.
-        int free = Deal.WHOLE - members.size();
+        int free = RowShares.WHOLE - members.size();
         List<NodeId> helpers = members.subList(1, members.size());
         int[] planned = helpers.stream()
                 .mapToInt(helper -> 1 + (int) (free * (weight(stage, helper) / all)))
                 .toArray();
         int given = IntStream.of(planned).sum();
         // The helpers' rows do not overlap, so all margins come out of the leader's share.
-        double widest = (Deal.WHOLE - given) / 2.0 / Math.max(1, given);
-        var shares = new ArrayList<Deal.Share>();
+        double widest = (RowShares.WHOLE - given) / 2.0 / Math.max(1, given);
+        var shares = new ArrayList<RowShares.Share>();
         for (int i = 0; i < planned.length; i++) {
             int more = (int) (planned[i] * Math.min(widest, margin.applyAsDouble(helpers.get(i))));
-            shares.add(new Deal.Share(planned[i], planned[i] + more));
+            shares.add(new RowShares.Share(planned[i], planned[i] + more));
         }
-        return new Crew(members, new Deal(shares), serves);
+        return new StageGroup(members, new RowShares(shares), serves);
     }
 
     private double weight(int stage, NodeId node) {

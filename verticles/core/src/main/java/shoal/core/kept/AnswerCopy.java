@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 
 /**
@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
  * higher term. No majority is needed, so a partition may have two writers until they meet. The loser keeps its transcript until the
  * winner's has arrived, since the winner may die first.
  */
-public final class AnswerCopy implements Machine<AnswerCopyInput, AnswerCopyEffect> {
+public final class AnswerCopy implements StateMachine<AnswerCopyInput, AnswerCopyEffect> {
     /** How long a machine is given to say what it has. */
     public static final Duration PROBE = Duration.ofSeconds(2);
 

@@ -99,10 +99,10 @@ public sealed interface AnswerReplicationRequest {
 
     private static AnswerTranscript.Delta readDelta(ByteCursor in) {
         Supplier<Integer> number = () -> (int) in.readVarint("a number", 0, Integer.MAX_VALUE);
-        Supplier<String> text = () -> in.readText("a text", ProxyFrame.DoorAsk.MAX_BODY_BYTES);
+        Supplier<String> text = () -> in.readText("a text", ProxyFrame.ProxiedAsk.MAX_BODY_BYTES);
         var from = new AnswerTranscript.Mark(number.get(), number.get(), number.get());
         var question = new AnswerTranscript.Question(
-                text.get(), ByteBuffer.wrap(in.readSizedBytes("a question", ProxyFrame.DoorAsk.MAX_BODY_BYTES)));
+                text.get(), ByteBuffer.wrap(in.readSizedBytes("a question", ProxyFrame.ProxiedAsk.MAX_BODY_BYTES)));
         var growth = new AnswerTranscript.Growth(
                 FrameDecoder.readList(in, "prompt", GenerationFrame.Generate.MAX_PROMPT_BYTES, 1, number),
                 Progress.read(in),

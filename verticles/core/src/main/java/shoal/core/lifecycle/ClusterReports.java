@@ -24,11 +24,11 @@ record ClusterReports(Map<String, Loadable> models, Map<NodeId, Dated> reports, 
     }
 
     /**  A machine speaks for its own coordinators alone. */
-    Stream<CoordinatorCard> cards() {
+    Stream<CoordinatorStatus> cards() {
         return coordinators.stream()
                 .filter(reports::containsKey)
                 .flatMap(id -> Objects.requireNonNull(reports.get(id)).report().runners().values().stream()
-                        .filter(runner -> runner.card() instanceof CoordinatorCard card
+                        .filter(runner -> runner.card() instanceof CoordinatorStatus card
                                 && card.coordinator().equals(id)))
                 .map(runner -> Objects.requireNonNull(runner.card()));
     }

@@ -12,23 +12,23 @@ import shoal.codec.base.NodeId;
 /** Starts and stops this machine's coordinators, so that they follow the plan. One that has requests is never stopped. */
 final class CoordinatorReconciler {
     private final NodeId self;
-    private final Consumer<ResidencyEffect> effects;
+    private final Consumer<LifecycleEffect> effects;
     private final Map<String, Running> all = new LinkedHashMap<>();
     private long runs;
 
     private static final class Running {
-        final ResidencyEffect.Start start;
+        final LifecycleEffect.Start start;
         Loadable model;
         Runner runner = Runner.STARTING;
-        ResidencyEffect.@Nullable Steer steered;
+        LifecycleEffect.@Nullable Steer steered;
 
-        Running(ResidencyEffect.Start start, Loadable model) {
+        Running(LifecycleEffect.Start start, Loadable model) {
             this.start = start;
             this.model = model;
         }
     }
 
-    CoordinatorReconciler(NodeId self, Consumer<ResidencyEffect> effects) {
+    CoordinatorReconciler(NodeId self, Consumer<LifecycleEffect> effects) {
         this.self = self;
         this.effects = effects;
     }
@@ -64,7 +64,7 @@ final class CoordinatorReconciler {
                     && !hasWrongWeights(each, swarm.models().get(file));
             if (!may || !stays && !each.runner.busy()) {
                 all.remove(file);
-                effects.accept(new ResidencyEffect.Stop(
+                effects.accept(new LifecycleEffect.Stop(
                         file, load == null || !load.edition().equals(each.model.edition())));
                 changed = true;
             }
@@ -77,7 +77,7 @@ final class CoordinatorReconciler {
                     && (!load.leaving() || swarm.isBusy(file))
                     && swarm.models().get(file) instanceof Loadable model
                     && model.edition().equals(load.edition())) {
-                var start = new ResidencyEffect.Start(
+                var start = new LifecycleEffect.Start(
                         ++runs,
                         file,
                         self.equals(load.starter()),
@@ -108,7 +108,7 @@ final class CoordinatorReconciler {
                         .filter(other -> !other.equals(load.file()))
                         .mapToInt(other -> Objects.hash(report.boot(), other)))
                 .sum();
-        var steer = new ResidencyEffect.Steer(load.file(), load.lean(), neighbours);
+        var steer = new LifecycleEffect.Steer(load.file(), load.lean(), neighbours);
         if (!steer.equals(running.steered)) {
             running.steered = steer;
             effects.accept(steer);

@@ -13,7 +13,7 @@ import shoal.core.member.Member;
 import shoal.core.models.SwarmModel;
 
 /** The machines and models that a swarm has, by its roster and its list. A role has {@link #NONE}. */
-public final class Inventory implements ResidencyInput {
+public final class Inventory implements LifecycleInput {
     public static final Inventory NONE = new Inventory(List.of(), true, false, List.of());
 
     private final List<Member> members;

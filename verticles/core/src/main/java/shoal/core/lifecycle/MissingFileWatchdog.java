@@ -25,7 +25,7 @@ final class MissingFileWatchdog {
     /** So long a new request waits for a machine that has vanished from a pipeline. An admitted one waits twice as long. */
     private static final long RETURN_NANOS = Duration.ofSeconds(30).toNanos();
 
-    private final Consumer<ResidencyEffect> effects;
+    private final Consumer<LifecycleEffect> effects;
     private final Map<String, Watch> watches = new HashMap<>();
     private final Map<String, Long> fellNanos = new HashMap<>();
     private Set<String> standing = Set.of();
@@ -50,7 +50,7 @@ final class MissingFileWatchdog {
         }
     }
 
-    MissingFileWatchdog(Consumer<ResidencyEffect> effects) {
+    MissingFileWatchdog(Consumer<LifecycleEffect> effects) {
         this.effects = effects;
     }
 
@@ -67,7 +67,7 @@ final class MissingFileWatchdog {
             if (!watch.isAsking && nowNanos >= watch.askNanos) {
                 watch.isAsking = true;
                 watch.askNanos = nowNanos + AGAIN_NANOS;
-                effects.accept(new ResidencyEffect.AskSupply(file));
+                effects.accept(new LifecycleEffect.AskSupply(file));
             }
         });
     }

@@ -14,12 +14,12 @@ import org.jspecify.annotations.Nullable;
 final class ModelRequestCounts {
     /** One request. */
     static final class Hold {
-        final ResidencyInput.Acquire wish;
+        final LifecycleInput.Acquire wish;
         final long sinceNanos;
         private final long stuckBeforeNanos;
         private boolean isAdmitted;
 
-        private Hold(ResidencyInput.Acquire wish, long sinceNanos, long stuckBeforeNanos) {
+        private Hold(LifecycleInput.Acquire wish, long sinceNanos, long stuckBeforeNanos) {
             this.wish = wish;
             this.sinceNanos = sinceNanos;
             this.stuckBeforeNanos = stuckBeforeNanos;
@@ -40,7 +40,7 @@ final class ModelRequestCounts {
     private long stuckNanos;
 
     /** @param spellNanos for how long the model has been stuck at this moment */
-    Hold add(ResidencyInput.Acquire wish, long nowNanos, long spellNanos) {
+    Hold add(LifecycleInput.Acquire wish, long nowNanos, long spellNanos) {
         var hold = new Hold(wish, nowNanos, stuckNanos + spellNanos);
         waiting.add(hold);
         untold.add(hold);
@@ -94,13 +94,13 @@ final class ModelRequestCounts {
     }
 
     /** Tells the reason to the waiting requests for which it is news. */
-    void explain(String why, Consumer<ResidencyEffect> effects) {
+    void explain(String why, Consumer<LifecycleEffect> effects) {
         if (!why.equals(told)) {
             told = why;
             untold.addAll(waiting);
         }
         while (!untold.isEmpty()) {
-            effects.accept(new ResidencyEffect.Wait(untold.removeFirst().wish.request(), why));
+            effects.accept(new LifecycleEffect.Wait(untold.removeFirst().wish.request(), why));
         }
     }
 }

@@ -99,12 +99,12 @@ final class PeerLiveness {
             return isWatched || !isInSummary;
         }
 
-        SwarmPicture.Presence presence() {
+        ClusterState.Presence presence() {
             return silent || late
-                    ? SwarmPicture.Presence.OFF
+                    ? ClusterState.Presence.OFF
                     : heardNanos == Long.MIN_VALUE && !isInSummary
-                            ? SwarmPicture.Presence.UNHEARD
-                            : SwarmPicture.Presence.ON;
+                            ? ClusterState.Presence.UNHEARD
+                            : ClusterState.Presence.ON;
         }
     }
 
@@ -183,7 +183,7 @@ final class PeerLiveness {
     Map<Long, Long> summary() {
         var summary = new HashMap<Long, Long>();
         all.forEach((id, machine) -> {
-            if (machine.presence() != SwarmPicture.Presence.UNHEARD) {
+            if (machine.presence() != ClusterState.Presence.UNHEARD) {
                 summary.put(
                         ClusterSummary.key(id),
                         machine.silent || machine.late
@@ -245,7 +245,7 @@ final class PeerLiveness {
         machine.replyByNanos = NEVER;
     }
 
-    void told(ResidencyInput.Disk news) {
+    void told(LifecycleInput.Disk news) {
         if (all.get(news.machine()) instanceof Neighbour machine && (news.isCurrent() || !machine.hasToldDisk)) {
             machine.disk = news.report();
             machine.hasToldDisk = news.isCurrent();
@@ -347,10 +347,10 @@ final class PeerLiveness {
         return all.get(id) instanceof Neighbour machine && !machine.reports();
     }
 
-    Map<NodeId, SwarmPicture.Seen> seen() {
-        var seen = new HashMap<NodeId, SwarmPicture.Seen>();
+    Map<NodeId, ClusterState.Seen> seen() {
+        var seen = new HashMap<NodeId, ClusterState.Seen>();
         all.forEach((id, machine) ->
-                seen.put(id, new SwarmPicture.Seen(machine.presence(), machine.disk, machine.hasToldDisk)));
+                seen.put(id, new ClusterState.Seen(machine.presence(), machine.disk, machine.hasToldDisk)));
         return seen;
     }
 

@@ -52,11 +52,11 @@ public record Report(
         return plan.stream().filter(each -> each.number() == load.number()).findFirst();
     }
 
-    public MembershipFrame.Residency toFrame() {
+    public MembershipFrame.ModelReport toFrame() {
         return toFrame(ClusterSummary.NONE);
     }
 
-    public MembershipFrame.Residency toFrame(ClusterSummary summary) {
+    public MembershipFrame.ModelReport toFrame(ClusterSummary summary) {
         var out = new ByteWriter()
                 .putLong(boot)
                 .putVarint(serial)
@@ -79,7 +79,7 @@ public record Report(
         if (!summary.equals(ClusterSummary.NONE)) {
             summary.write(out);
         }
-        return new MembershipFrame.Residency(out.asBuffer());
+        return new MembershipFrame.ModelReport(out.asBuffer());
     }
 
     private static void put(ByteWriter out, Runner runner) {
@@ -92,7 +92,7 @@ public record Report(
             put(out, shortage.working(), id -> putId(out, id));
         }
         out.putText(runner.why()).putByte(runner.card() == null ? 0 : 1);
-        if (runner.card() instanceof CoordinatorCard card) {
+        if (runner.card() instanceof CoordinatorStatus card) {
             card.write(out);
             out.putVarint(card.gpuBytes());
         }
@@ -108,12 +108,12 @@ public record Report(
     }
 
     /**  @throws MalformedException if it is none */
-    public static Report of(MembershipFrame.Residency frame) {
+    public static Report of(MembershipFrame.ModelReport frame) {
         return new Decoder(new ByteCursor(frame.report().duplicate())).report();
     }
 
     /** The summary that follows a report, or {@link ClusterSummary#NONE}. */
-    public static ClusterSummary summaryOf(MembershipFrame.Residency frame) {
+    public static ClusterSummary summaryOf(MembershipFrame.ModelReport frame) {
         var decoder = new Decoder(new ByteCursor(frame.report().duplicate()));
         decoder.report();
         return decoder.in.remaining() == 0 ? ClusterSummary.NONE : ClusterSummary.read(decoder.in);
@@ -150,7 +150,7 @@ public record Report(
                     flag() ? new MachineShortage(list(this::id)) : null,
                     text(),
                     flag()
-                            ? CoordinatorCard.read(in).withGpuBytes(in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE))
+                            ? CoordinatorStatus.read(in).withGpuBytes(in.readVarint("bytes on GPUs", 0, Long.MAX_VALUE))
                             : null);
         }
 

@@ -25,7 +25,7 @@ final class RequestAdmission {
     final MissingFileWatchdog files;
     private final NodeId self;
     private final ModelKeepAlive uses;
-    private final Consumer<ResidencyEffect> effects;
+    private final Consumer<LifecycleEffect> effects;
     private final Map<Long, Hold> holds = new HashMap<>();
     private final Map<String, ModelRequestCounts> byModel = new LinkedHashMap<>();
     private final Map<String, ModelKeepAlive.Wish> ended = new HashMap<>();
@@ -50,7 +50,7 @@ final class RequestAdmission {
     /** When a steward was last within reach. */
     private long ledNanos;
 
-    RequestAdmission(NodeId self, ModelKeepAlive uses, Consumer<ResidencyEffect> effects) {
+    RequestAdmission(NodeId self, ModelKeepAlive uses, Consumer<LifecycleEffect> effects) {
         this.self = self;
         this.uses = uses;
         this.effects = effects;
@@ -65,7 +65,7 @@ final class RequestAdmission {
         watchesFiles = true;
     }
 
-    void add(ResidencyInput.Acquire wish, long nowNanos) {
+    void add(LifecycleInput.Acquire wish, long nowNanos) {
         remove(wish.request());
         long spellNanos = nowNanos - stuckSinceNanos.getOrDefault(wish.file(), nowNanos);
         holds.put(
@@ -237,7 +237,7 @@ final class RequestAdmission {
     private static boolean hasPipeline(Load load, ClusterReports swarm) {
         return hasUnheardLeader(load, swarm)
                 || swarm.runners(load).values().stream()
-                        .anyMatch(runner -> runner.card() instanceof CoordinatorCard card
+                        .anyMatch(runner -> runner.card() instanceof CoordinatorStatus card
                                 ? card.isReady()
                                 : runner.state() == Runner.State.READY);
     }
@@ -303,11 +303,11 @@ final class RequestAdmission {
 
     private void admit(ModelRequestCounts own, Hold hold) {
         own.admit(hold);
-        effects.accept(new ResidencyEffect.Admit(hold.wish.request(), null));
+        effects.accept(new LifecycleEffect.Admit(hold.wish.request(), null));
     }
 
     private void refuse(Hold hold, String why) {
         remove(hold.wish.request());
-        effects.accept(new ResidencyEffect.Refuse(hold.wish.request(), why));
+        effects.accept(new LifecycleEffect.Refuse(hold.wish.request(), why));
     }
 }

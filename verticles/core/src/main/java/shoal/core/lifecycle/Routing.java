@@ -15,10 +15,10 @@ import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.core.models.SwarmModel;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 
-/** Decides from a {@link SwarmPicture} which model a request means, and where it goes. */
+/** Decides from a {@link ClusterState} which model a request means, and where it goes. */
 public final class Routing {
     /** A request waits so long for one coordinator to replace another. */
     public static final Duration TAKE_OVER = Duration.ofSeconds(20);
@@ -49,26 +49,26 @@ public final class Routing {
 
     private Routing() {}
 
-    public static Route route(SwarmPicture swarm, Wish wish, Duration waited) {
+    public static Route route(ClusterState swarm, Wish wish, Duration waited) {
         if (wish.isJob && wish.replica instanceof NodeId replica) {
             return replica.equals(swarm.self()) ? new Route.Here() : new Route.There(replica, true);
         }
-        List<CoordinatorCard> cards = swarm.cardsOf(wish.file)
+        List<CoordinatorStatus> cards = swarm.cardsOf(wish.file)
                 .filter(card -> !wish.failed.contains(card.coordinator()))
                 .toList();
-        for (CoordinatorCard card : cards) {
+        for (CoordinatorStatus card : cards) {
             if (card.duty().takesRequests()) {
                 boolean asJob = wish.isJob && !swarm.inventory().isPrivate();
                 return swarm.isOwn(card) ? new Route.Here() : new Route.There(card.coordinator(), asJob);
             }
         }
-        boolean lacksLeader = cards.stream().noneMatch(CoordinatorCard::leads);
+        boolean lacksLeader = cards.stream().noneMatch(CoordinatorStatus::leads);
         boolean isTakenOver = cards.stream()
-                .anyMatch(card -> card.duty() == Duty.TAKING_OVER || card.duty() == Duty.STANDING_BY && lacksLeader);
+                .anyMatch(card -> card.duty() == CoordinatorState.TAKING_OVER || card.duty() == CoordinatorState.STANDING_BY && lacksLeader);
         if (isTakenOver && waited.compareTo(TAKE_OVER) < 0) {
             return new Route.Wait();
         }
-        SwarmPicture.Overview model = swarm.overview(wish.file);
+        ClusterState.Overview model = swarm.overview(wish.file);
         return new Route.Refuse(
                 model.file().equals(wish.file) && !model.ready()
                         ? model.trouble()
@@ -81,7 +81,7 @@ public final class Routing {
      * @param meansDefault accepts further names that do so where no model is called like that
      * @throws CommandException with {@link ErrorCode#NOT_FOUND}, or {@link ErrorCode#NOT_READY} while it is too early to tell
      */
-    public static ModelCard find(SwarmPicture swarm, String name, Predicate<String> meansDefault) {
+    public static ModelCard find(ClusterState swarm, String name, Predicate<String> meansDefault) {
         if (name.isEmpty() || name.equals("default")) {
             return byDefault(swarm);
         }
@@ -116,7 +116,7 @@ public final class Routing {
     }
 
     /** One that stays loaded, and else the one that was last used or pulled. Without a list it is the one that runs. */
-    private static ModelCard byDefault(SwarmPicture swarm) {
+    private static ModelCard byDefault(ClusterState swarm) {
         List<SwarmModel> all = swarm.inventory().models();
         List<ModelCard> kept = all.stream()
                 .filter(SwarmModel::kept)

@@ -23,7 +23,7 @@ public record Runner(
         ModelServingNodes nodes,
         @Nullable MachineShortage shortage,
         String why,
-        @Nullable CoordinatorCard card) {
+        @Nullable CoordinatorStatus card) {
     private static final int MAX_WHY_CHARACTERS = 300;
 
     public static final Runner STARTING = withoutModel(State.STARTING, null);
@@ -55,7 +55,7 @@ public record Runner(
     }
 
     /** Of a coordinator that has not found its model. */
-    public static Runner withoutModel(State state, @Nullable CoordinatorCard card) {
+    public static Runner withoutModel(State state, @Nullable CoordinatorStatus card) {
         return new Runner(state, null, null, false, ModelServingNodes.NONE, null, "", card);
     }
 }

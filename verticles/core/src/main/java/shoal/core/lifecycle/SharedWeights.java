@@ -36,20 +36,20 @@ public final class SharedWeights {
     }
 
     /** The file that a request for a model waits for, and whose coordinator gets it. */
-    public static String servedAs(SwarmPicture swarm, String file) {
+    public static String servedAs(ClusterState swarm, String file) {
         return staying(swarm, file)
                 .orElseGet(() -> hosts(swarm.inventory(), file).getFirst());
     }
 
-    /** As {@link SwarmPicture#loadedAs}. It looks only at the loads, since a listing asks it for each name. */
-    public static String loadedAs(SwarmPicture swarm, String file) {
+    /** As {@link ClusterState#loadedAs}. It looks only at the loads, since a listing asks it for each name. */
+    public static String loadedAs(ClusterState swarm, String file) {
         return staying(swarm, file)
                 .or(() -> loadsFor(swarm, file).map(ModelState::file).findFirst())
                 .orElse(file);
     }
 
     /** A load under another name of these weights serves too, or the two would take turns. */
-    private static Optional<String> staying(SwarmPicture swarm, String file) {
+    private static Optional<String> staying(ClusterState swarm, String file) {
         return loadsFor(swarm, file)
                 .filter(load -> load.phase() == ModelState.Phase.LOADING || load.phase() == ModelState.Phase.LOADED)
                 .flatMap(load -> swarm.inventory().model(load.file()).stream())
@@ -58,7 +58,7 @@ public final class SharedWeights {
     }
 
     /** The loads of a model's {@link #hosts}. */
-    private static Stream<ModelState> loadsFor(SwarmPicture swarm, String file) {
+    private static Stream<ModelState> loadsFor(ClusterState swarm, String file) {
         String shared = swarm.inventory()
                 .model(file)
                 .filter(model -> !model.kept())

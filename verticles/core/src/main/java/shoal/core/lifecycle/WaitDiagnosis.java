@@ -36,7 +36,7 @@ final class WaitDiagnosis {
 
     private final MissingFileWatchdog files;
     private final Supplier<Inventory> inventory;
-    private final Supplier<Map<NodeId, SwarmPicture.Seen>> machines;
+    private final Supplier<Map<NodeId, ClusterState.Seen>> machines;
 
     /** The nodes of each model's last pipeline, also after its unload. */
     private final Map<String, List<NodeId>> lastNodes = new HashMap<>();
@@ -44,7 +44,7 @@ final class WaitDiagnosis {
     WaitDiagnosis(
             MissingFileWatchdog files,
             Supplier<Inventory> inventory,
-            Supplier<Map<NodeId, SwarmPicture.Seen>> machines) {
+            Supplier<Map<NodeId, ClusterState.Seen>> machines) {
         this.files = files;
         this.inventory = inventory;
         this.machines = machines;
@@ -150,9 +150,9 @@ final class WaitDiagnosis {
 
     /** Null if the return of no machine is known to help. Those that have held the model are sure to. */
     private @Nullable RequestStatus missingMachines(String file, MachineShortage shortage, ClusterReports swarm) {
-        Map<NodeId, SwarmPicture.Seen> seen = machines.get();
+        Map<NodeId, ClusterState.Seen> seen = machines.get();
         Predicate<Member> isOff = member ->
-                seen.get(member.id()) instanceof SwarmPicture.Seen it && it.presence() == SwarmPicture.Presence.OFF;
+                seen.get(member.id()) instanceof ClusterState.Seen it && it.presence() == ClusterState.Presence.OFF;
         List<Member> missing = inventory.get().members().stream()
                 .filter(member -> member.right().includes(Right.COMPUTE)
                         && !shortage.working().contains(member.id()))
@@ -175,7 +175,7 @@ final class WaitDiagnosis {
 
     /** A machine that has been off since this one started has not told its memory. */
     private static boolean isTooLargeWith(
-            List<Member> off, Map<NodeId, SwarmPicture.Seen> seen, String file, ClusterReports swarm) {
+            List<Member> off, Map<NodeId, ClusterState.Seen> seen, String file, ClusterReports swarm) {
         List<Long> memories = off.stream()
                 .map(member ->
                         Objects.requireNonNull(seen.get(member.id())).disk().memoryBytes())
@@ -191,8 +191,8 @@ final class WaitDiagnosis {
     private String alternative(String file, Map<String, Load> plan, ClusterReports swarm) {
         Optional<String> use = inventory.get().model(file).flatMap(WaitDiagnosis::use);
         List<DiskReport> disks = machines.get().values().stream()
-                .filter(each -> each.presence() == SwarmPicture.Presence.ON)
-                .map(SwarmPicture.Seen::disk)
+                .filter(each -> each.presence() == ClusterState.Presence.ON)
+                .map(ClusterState.Seen::disk)
                 .toList();
         String weights = swarm.models().get(file) instanceof Loadable own ? own.weights() : "";
         Predicate<Loadable> serves =

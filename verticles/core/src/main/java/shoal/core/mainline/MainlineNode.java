@@ -13,7 +13,7 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash160;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.base.Throttle;
@@ -24,7 +24,7 @@ import shoal.codec.metainfo.Bencode;
  * and announces the torrents that it tracks, periodically. It puts no items of its own (BEP 44): a link names a model's bytes, and an item that could change
  * them would add a key to trust.
  */
-public final class MainlineNode implements Machine<MainlineNode.Input, MainlineNode.Effect> {
+public final class MainlineNode implements StateMachine<MainlineNode.Input, MainlineNode.Effect> {
     private static final long SECOND = 1_000_000_000L;
     private static final long QUERY_TIMEOUT_NANOS = 3 * SECOND;
     private static final long UPKEEP_NANOS = 5 * SECOND;

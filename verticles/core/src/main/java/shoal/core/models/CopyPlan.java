@@ -87,8 +87,8 @@ public final class CopyPlan {
         return List.copyOf(disks.values());
     }
 
-    public Survey survey() {
-        return new Survey(list, disks.values().stream().map(MemberDisk::seen).toList());
+    public DiskSurvey survey() {
+        return new DiskSurvey(list, disks.values().stream().map(MemberDisk::seen).toList());
     }
 
     // ------------------------------------------------------------------------------------------------ mirrors
@@ -248,8 +248,8 @@ public final class CopyPlan {
     }
 
     private List<Member> neededFor(ModelFiles files) {
-        Survey survey = survey();
-        Predicate<Survey.Seen> lives =
+        DiskSurvey survey = survey();
+        Predicate<DiskSurvey.Seen> lives =
                 seen -> disks.get(seen.member().id()) instanceof MemberDisk disk && counts(disk, files);
         if (disks.values().stream()
                                 .filter(disk -> counts(disk, files) && disk.hasWhole(files))
@@ -258,10 +258,10 @@ public final class CopyPlan {
                 || !survey.isWhole(files, _ -> true)) {
             return List.of();
         }
-        boolean isAtHand = survey.isWhole(files, Survey.Seen::isOn);
+        boolean isAtHand = survey.isWhole(files, DiskSurvey.Seen::isOn);
         return disks.values().stream()
                 .filter(disk -> {
-                    Predicate<Survey.Seen> isOther = seen -> !seen.member().id().equals(disk.id());
+                    Predicate<DiskSurvey.Seen> isOther = seen -> !seen.member().id().equals(disk.id());
                     return isAtHand
                             ? disk.isOn() && mayHavePart(disk, files) && !survey.isWhole(files, isOther.and(lives))
                             : !survey.isWhole(files, isOther)

@@ -15,14 +15,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.ModelName;
 
 /**
  * Keeps one machine's disk in step with the swarm's list. In each turn it looks at both, and hands out the chores that follow: it describes
  * what {@code up} has named, brings what is due, and frees the rest. It repeats ever less often while something is left, and then rests.
  */
-public final class DiskKeeper implements Machine<DiskKeeper.Input, DiskKeeper.Effect> {
+public final class DiskKeeper implements StateMachine<DiskKeeper.Input, DiskKeeper.Effect> {
     private static final Backoff RETRIES = Backoff.of(Duration.ofMillis(100), Duration.ofSeconds(30));
 
     /** A machine that has just started is told its own layers within this time, and those go before its copy of a whole model. */

@@ -33,8 +33,8 @@ public record MemberDisk(Member member, State state, long offSinceMillis, DiskRe
         return new MemberDisk(member, State.UNHEARD, 0, report, intent);
     }
 
-    public Survey.Seen seen() {
-        return new Survey.Seen(member, isOn(), report);
+    public DiskSurvey.Seen seen() {
+        return new DiskSurvey.Seen(member, isOn(), report);
     }
 
     public boolean mirrors(Hash256 weights) {

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.Overlays;
 
@@ -21,7 +21,7 @@ import shoal.codec.wire.Overlays;
  * Makes one machine follow the {@link CopyPlan}: it takes up the copies that the plan gives it, and deletes those that others have taken
  * over. A machine that knows all disks also reminds the others of theirs, so the members of a large swarm need not look by themselves.
  */
-public final class MirrorController implements Machine<MirrorController.Input, MirrorController.Effect> {
+public final class MirrorController implements StateMachine<MirrorController.Input, MirrorController.Effect> {
     /** News comes in bursts, such as all members' reports after a pull. */
     private static final long GATHER_NANOS = Duration.ofMillis(100).toNanos();
 

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.ModelName;
 import shoal.codec.base.NodeId;
 
@@ -19,7 +19,7 @@ import shoal.codec.base.NodeId;
  * The pulls of one machine. Of several members that begin the same pull, one goes on. A pull ends when the list has its result or a later
  * change to its name, and then whatever it wrote that no model has is deleted.
  */
-public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
+public final class Pulls implements StateMachine<Pulls.Input, Pulls.Effect> {
     /** Ollama's word for the first step. */
     public static final String BEGINNING = "pulling manifest";
 
@@ -31,7 +31,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         /** @param isResumed whether an earlier attempt has left files */
         record Begin(long run, String name, long stamp, boolean isResumed) implements Input {}
 
-        record Surveyed(long run, Survey survey) implements Input {}
+        record Surveyed(long run, DiskSurvey survey) implements Input {}
 
         record Stepped(long run, String status, long completed, long total) implements Input {}
 
@@ -150,7 +150,7 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
         effects.clear();
         switch (input) {
             case Input.Begin begin -> runs.put(begin.run, new Run(begin));
-            case Input.Surveyed(long run, Survey survey) -> elect(run(run), survey, nowNanos);
+            case Input.Surveyed(long run, DiskSurvey survey) -> elect(run(run), survey, nowNanos);
             case Input.Stepped(long run, String status, long completed, long total) ->
                 step(run(run), status, completed, total, false);
             case Input.Promised(long run, long bytes) -> run(run).promisedBytes = bytes;
@@ -180,8 +180,8 @@ public final class Pulls implements Machine<Pulls.Input, Pulls.Effect> {
      * Two members may have begun at the same moment. One that has got further goes first, and else the older. The first also waits until
      * its rivals have yielded, since their surveys may be from before it began (Lamport's one-bit algorithm for mutual exclusion).
      */
-    private void elect(Run run, Survey survey, long nowNanos) {
-        List<Survey.Running> contenders = survey.pullsOf(run.begin.name).stream()
+    private void elect(Run run, DiskSurvey survey, long nowNanos) {
+        List<DiskSurvey.Running> contenders = survey.pullsOf(run.begin.name).stream()
                 .filter(each -> each.machine().isOn() && !each.pull().failed())
                 .toList();
         boolean isFirst = contenders.stream()

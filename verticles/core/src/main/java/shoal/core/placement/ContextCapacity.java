@@ -27,7 +27,7 @@ final class ContextCapacity {
 
     private boolean dropsSpares;
 
-    private UpkeepInput.@Nullable Offered offered;
+    private PlacementInput.@Nullable Offered offered;
 
     ContextCapacity(
             ReconcileContext turn, NodeRegistry registry, PipelineRouteState routes, LayerLoadController layers) {
@@ -37,7 +37,7 @@ final class ContextCapacity {
         this.layers = layers;
     }
 
-    void offered(UpkeepInput.Offered offer) {
+    void offered(PlacementInput.Offered offer) {
         offered = offer;
     }
 
@@ -74,12 +74,12 @@ final class ContextCapacity {
     }
 
     /** Call it once the unloading of the last route's layers is ordered. */
-    void switchedTo(Way way) {
+    void switchedTo(PipelineRoute way) {
         offeredBesideOldLayers = way.nodes().stream().anyMatch(layers::isUnloading);
     }
 
     /** Returns why the stages of this route are to be set up anew now, or null. Each reason is given once. */
-    @Nullable String takeReasonToRejoin(Way way) {
+    @Nullable String takeReasonToRejoin(PipelineRoute way) {
         // The planner counts no spares, so it finds no fault with a node whose former layers take the room.
         dropsSpares |= isOutgrown && layers.unloadSparesOn(way);
         isOutgrown = false;
@@ -101,7 +101,7 @@ final class ContextCapacity {
     }
 
     /** This cannot wait for a pause in the answers: requests that fitted before the move are refused until then. */
-    private boolean canOfferMore(Way way) {
+    private boolean canOfferMore(PipelineRoute way) {
         boolean offeredLess = offeredBesideOldLayers
                 && offered != null
                 && offered.epoch().equals(way.epoch())
@@ -121,7 +121,7 @@ final class ContextCapacity {
     }
 
     /** Whether a move brings paged experts into the memory of more nodes, which is worth a pause. */
-    boolean easesPaging(PipelineSetupJob moving, Way old) {
+    boolean easesPaging(PipelineSetupJob moving, PipelineRoute old) {
         return pages(Holding.stagesOf(old), moving.context)
                 && (Set.copyOf(moving.nodes).size() > Set.copyOf(old.nodes()).size()
                         || !pages(Holding.stagesOf(moving.cut, moving.nodes), moving.context));
@@ -135,7 +135,7 @@ final class ContextCapacity {
     }
 
     /** Whether a node would offer its new stages a shorter context, because it still computes its old ones. */
-    boolean isCramped(PipelineSetupJob moving, Way old) {
+    boolean isCramped(PipelineSetupJob moving, PipelineRoute old) {
         List<Holding> next = Holding.stagesOf(moving.cut, moving.nodes);
         // A node counts none of its old layers against a new stage that has some of them too.
         List<Holding> before = Holding.stagesOf(old);

@@ -7,7 +7,7 @@ import shoal.codec.base.NodeId;
 
 /** Layers on a node. */
 public record Holding(NodeId node, LayerRange layers) {
-    public static List<Holding> stagesOf(Way way) {
+    public static List<Holding> stagesOf(PipelineRoute way) {
         return stagesOf(way.cut(), way.nodes());
     }
 

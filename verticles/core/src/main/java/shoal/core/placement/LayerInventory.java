@@ -53,13 +53,13 @@ final class LayerInventory {
         }
     }
 
-    Standing standing() {
+    ShardHolders standing() {
         return standing(cut);
     }
 
     /** Spares that keep an answer's bits come before the others, so they get the KV backups, and take over first. */
-    Standing standing(List<LayerRange> ranges) {
-        return new Standing(ranges.stream()
+    ShardHolders standing(List<LayerRange> ranges) {
+        return new ShardHolders(ranges.stream()
                 .map(layers -> ready.getOrDefault(layers, List.of()).stream()
                         .sorted(Comparator.comparing(node -> !keepsBits(node, layers)))
                         .toList())
@@ -229,13 +229,13 @@ final class LayerInventory {
     }
 
     /** Returns the holdings as they will be once all spares have loaded. */
-    Standing planned() {
+    ShardHolders planned() {
         return planned(List.of());
     }
 
     /** The same, with further spares. */
-    Standing planned(List<Holding> further) {
-        Standing planned = standing();
+    ShardHolders planned(List<Holding> further) {
+        ShardHolders planned = standing();
         for (Holding spare :
                 Stream.concat(making.stream(), further.stream()).distinct().toList()) {
             if (cut.contains(spare.layers())) {

@@ -100,7 +100,7 @@ final class LayerLoadController {
     }
 
     /** A primary is put to use. */
-    void follow(Way way) {
+    void follow(PipelineRoute way) {
         adopt(
                 expected != null && expected.cut().equals(way.cut())
                         ? expected
@@ -201,7 +201,7 @@ final class LayerLoadController {
             boolean computes = routes.serving != null && routes.serving.runsOn(node);
             if (!computes && (routes.job == null || !routes.job.nodes.contains(node))) {
                 inventory().without(node);
-                turn.add(new UpkeepEffect.Relieve(node));
+                turn.add(new PlacementEffect.Relieve(node));
             }
         }
     }
@@ -272,7 +272,7 @@ final class LayerLoadController {
     }
 
     void makeSpares() {
-        Standing now = inventory().standing();
+        ShardHolders now = inventory().standing();
         for (Holding spare : keepsSpares && !lean ? beginLoads() : List.<Holding>of()) {
             int shard = inventory().cut().indexOf(spare.layers());
             if (shard < 0) {
@@ -285,7 +285,7 @@ final class LayerLoadController {
         if (routes.serving != null) {
             var spares = new ArrayList<@Nullable NodeId>();
             now.holders().forEach(nodes -> spares.add(nodes.size() < 2 ? null : nodes.get(1)));
-            turn.add(new UpkeepEffect.StandBy(spares));
+            turn.add(new PlacementEffect.StandBy(spares));
         }
     }
 
@@ -321,7 +321,7 @@ final class LayerLoadController {
     }
 
     /** Has the nodes of this route drop all but their stages, and returns whether they hold more. */
-    boolean unloadSparesOn(Way way) {
+    boolean unloadSparesOn(PipelineRoute way) {
         List<Holding> spares = way.nodes().stream()
                 .distinct()
                 .flatMap(node -> registry.holdings(node).stream())
@@ -342,7 +342,7 @@ final class LayerLoadController {
         inventory().remove(holding);
         registry.loaded(holding.node()).remove(holding.layers());
         long ticket = begin(holding, Purpose.UNLOAD);
-        turn.add(new UpkeepEffect.Unload(ticket, holding.node(), holding.layers()));
+        turn.add(new PlacementEffect.Unload(ticket, holding.node(), holding.layers()));
         return ticket;
     }
 
@@ -374,12 +374,12 @@ final class LayerLoadController {
     long loadStage(Holding stage, int shard, @Nullable List<NodeId> neighbours) {
         long ticket = begin(stage, Purpose.STAGE);
         loads.begun(ticket, stage, shard, inventory().weights(stage), turn.nowNanos());
-        turn.add(new UpkeepEffect.Load(ticket, stage.node(), shard, stage.layers(), neighbours));
+        turn.add(new PlacementEffect.Load(ticket, stage.node(), shard, stage.layers(), neighbours));
         return ticket;
     }
 
     private void loadSpare(Holding spare, int shard, List<NodeId> neighbours) {
-        turn.add(new UpkeepEffect.Load(
+        turn.add(new PlacementEffect.Load(
                 begin(spare, Purpose.SPARE), spare.node(), shard, spare.layers(), neighbours, Urgency.SPARE));
     }
 
@@ -415,7 +415,7 @@ final class LayerLoadController {
     }
 
     /** Returns whether the ticket was open. @param failure null if the load or unload succeeded */
-    boolean ended(long ticket, UpkeepInput.@Nullable NotLoaded failure) {
+    boolean ended(long ticket, PlacementInput.@Nullable NotLoaded failure) {
         loads.ended(ticket);
         Transfer transfer = transfers.remove(ticket);
         if (transfer == null) {

@@ -25,7 +25,7 @@ import shoal.codec.base.NodeId;
  * @param among the nodes that the planner could use
  * @param revisions how many plans before it were for about the same load and the same nodes
  */
-public record Layout(List<LayerRange> cut, List<Way> replicas, int requests, Set<NodeId> among, int revisions) {
+public record Layout(List<LayerRange> cut, List<PipelineRoute> replicas, int requests, Set<NodeId> among, int revisions) {
     /** For a lone request, all other nodes are spares. */
     public static final Layout LONE = new Layout(List.of(), List.of(), 1, Set.of(), 0);
 
@@ -45,16 +45,16 @@ public record Layout(List<LayerRange> cut, List<Way> replicas, int requests, Set
      *
      * @param nanos of a token in each holding
      */
-    public List<Way> pipelines(List<Holding> loaded, int layers, ToDoubleFunction<Holding> nanos) {
+    public List<PipelineRoute> pipelines(List<Holding> loaded, int layers, ToDoubleFunction<Holding> nanos) {
         var free = new HashSet<>(loaded);
-        var found = new ArrayList<Way>();
-        for (Way planned : replicas) {
+        var found = new ArrayList<PipelineRoute>();
+        for (PipelineRoute planned : replicas) {
             if (free.containsAll(Holding.stagesOf(planned))) {
                 found.add(planned);
                 free.removeIf(each -> planned.runsOn(each.node()));
             }
         }
-        while (fastestChain(free, layers, nanos) instanceof Way chain) {
+        while (fastestChain(free, layers, nanos) instanceof PipelineRoute chain) {
             found.add(chain);
             free.removeIf(each -> chain.runsOn(each.node()));
         }
@@ -63,7 +63,7 @@ public record Layout(List<LayerRange> cut, List<Way> replicas, int requests, Set
 
     private record Chain(List<Holding> stages, double nanos) {}
 
-    private static @Nullable Way fastestChain(Set<Holding> free, int layers, ToDoubleFunction<Holding> nanos) {
+    private static @Nullable PipelineRoute fastestChain(Set<Holding> free, int layers, ToDoubleFunction<Holding> nanos) {
         var from = new HashMap<Integer, Chain>(Map.of(layers, new Chain(List.of(), 0)));
         for (Holding first : free.stream()
                 .sorted(Comparator.comparing(Holding::layers).reversed().thenComparing(Holding::node))
@@ -79,7 +79,7 @@ public record Layout(List<LayerRange> cut, List<Way> replicas, int requests, Set
             }
         }
         return from.get(0) instanceof Chain chain
-                ? new Way(
+                ? new PipelineRoute(
                         Epoch.FIRST,
                         chain.stages.stream().map(Holding::layers).toList(),
                         chain.stages.stream().map(Holding::node).toList())

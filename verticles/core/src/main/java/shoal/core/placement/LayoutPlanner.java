@@ -36,11 +36,11 @@ final class LayoutPlanner {
     private static final double MOST_PAUSE_SECONDS = 10;
 
     /** @param tokensPerSecond of all answers together */
-    record Plan(Way primary, Layout layout, double tokensPerSecond) {}
+    record Plan(PipelineRoute primary, Layout layout, double tokensPerSecond) {}
 
     private final ThroughputModel model;
     private final Situation situation;
-    private final Way now;
+    private final PipelineRoute now;
 
     /** The present one; null if it cannot stay. */
     private final @Nullable Chain primary;
@@ -50,7 +50,7 @@ final class LayoutPlanner {
     private final Set<NodeId> among;
 
     /** @param areFiles whether the model's parts are files, which no stage can span */
-    LayoutPlanner(ThroughputModel model, Situation situation, Way now, boolean areFiles) {
+    LayoutPlanner(ThroughputModel model, Situation situation, PipelineRoute now, boolean areFiles) {
         this.model = model;
         this.situation = situation;
         this.now = now;
@@ -80,7 +80,7 @@ final class LayoutPlanner {
     }
 
     /** A plan that is worth its moves, or null. @param others further pipelines that could serve alone */
-    @Nullable Plan better(boolean mustMove, List<Way> others) {
+    @Nullable Plan better(boolean mustMove, List<PipelineRoute> others) {
         Layout layout = situation.layout();
         boolean isRevision =
                 layout.among().equals(among) && requests < 2 * layout.requests() && layout.requests() < 2 * requests;
@@ -96,12 +96,12 @@ final class LayoutPlanner {
         }
         boolean losesSpares =
                 best.layout.replicas().isEmpty() && !situation.replicas().isEmpty();
-        double gain = requests < SATURATING * model.nodes() || losesSpares ? 1 / Moving.WORTH - 1 : LEAST_GAIN;
+        double gain = requests < SATURATING * model.nodes() || losesSpares ? 1 / RebalancePolicy.WORTH - 1 : LEAST_GAIN;
         return best.tokensPerSecond > (1 + Math.scalb(gain, revisions)) * standing().tokensPerSecond ? best : null;
     }
 
     /** Memory goes first to what shortens a failover, so one pipeline is planned only where there cannot be two. */
-    private @Nullable Plan best(List<Way> others, int revisions) {
+    private @Nullable Plan best(List<PipelineRoute> others, int revisions) {
         List<Integer> all = IntStream.range(0, model.nodes()).boxed().toList();
         List<Integer> interchangeable = all.stream()
                 .filter(node ->
@@ -159,7 +159,7 @@ final class LayoutPlanner {
         if (!groups.stream().allMatch(Partners::fit)) {
             return null;
         }
-        List<Way> ways =
+        List<PipelineRoute> ways =
                 groups.stream().flatMap(group -> group.ways(areFiles).stream()).toList();
         return new Plan(
                 ways.getFirst(),

@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
  * @param tokensPerSecond of all answers together
  * @param isRunning whether the layers lie so already
  */
-public record LoadForecast(Demand demand, List<Way> pipelines, double tokensPerSecond, boolean isRunning) {
+public record LoadForecast(Demand demand, List<PipelineRoute> pipelines, double tokensPerSecond, boolean isRunning) {
     /** As a JSON-like map. @param names how machines are called */
     public Map<String, Object> report(Function<NodeId, String> names) {
         var report = new LinkedHashMap<String, Object>();

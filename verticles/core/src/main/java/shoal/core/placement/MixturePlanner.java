@@ -149,7 +149,7 @@ public final class MixturePlanner {
         }
         // Holders serve one sequence's layer at a time, and a pipeline serves several sequences at once.
         boolean pays = experts != null
-                && experts.tokenNanos() < Moving.WORTH * plain.tokenNanos()
+                && experts.tokenNanos() < RebalancePolicy.WORTH * plain.tokenNanos()
                 && (plain == paged || question.sequences() == 1);
         Option chosen =
                 experts != null && (placeBy.equals("experts") || placeBy.equals("auto") && pays) ? experts : plain;

@@ -128,7 +128,7 @@ final class NodeRegistry {
     }
 
     /** Whether a node of this route wants to leave. */
-    boolean isLeaving(Way way) {
+    boolean isLeaving(PipelineRoute way) {
         return leaving().stream().anyMatch(way::runsOn);
     }
 }

@@ -150,8 +150,8 @@ public final class NodeSpeeds {
                         told.node(),
                         told.kind(),
                         new SpeedWindow.Estimate(
-                                Math.max(1, probe.bytesPerSecond() / Pace.TIMES_SLOWER),
-                                Math.max(1, probe.mayReach() / Pace.TIMES_SLOWER)))
+                                Math.max(1, probe.bytesPerSecond() / StragglerDetector.TIMES_SLOWER),
+                                Math.max(1, probe.mayReach() / StragglerDetector.TIMES_SLOWER)))
                 : told;
     }
 

@@ -111,10 +111,10 @@ record Partners(ThroughputModel model, List<Chain> chains) {
     }
 
     /** @param areFiles whether each part is a file, and so a stage in any case */
-    List<Way> ways(boolean areFiles) {
+    List<PipelineRoute> ways(boolean areFiles) {
         List<Integer> ends =
                 areFiles ? IntStream.rangeClosed(1, model.ranges.size()).boxed().toList() : List.copyOf(ends());
-        var ways = new ArrayList<Way>();
+        var ways = new ArrayList<PipelineRoute>();
         for (Chain chain : chains) {
             var cut = new ArrayList<LayerRange>();
             var nodes = new ArrayList<NodeId>();
@@ -127,7 +127,7 @@ record Partners(ThroughputModel model, List<Chain> chains) {
                 place += to == chain.ends().get(place) ? 1 : 0;
                 from = to;
             }
-            ways.add(new Way(Epoch.FIRST, cut, nodes));
+            ways.add(new PipelineRoute(Epoch.FIRST, cut, nodes));
         }
         return ways;
     }

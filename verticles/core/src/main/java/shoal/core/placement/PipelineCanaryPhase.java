@@ -80,8 +80,8 @@ final class PipelineCanaryPhase {
         outcomes.fail(running, reason, false);
     }
 
-    Way launch(PipelineSetupJob running, List<NodeId> nodes) {
-        var way = new Way(nextEpoch, running.cut, nodes);
+    PipelineRoute launch(PipelineSetupJob running, List<NodeId> nodes) {
+        var way = new PipelineRoute(nextEpoch, running.cut, nodes);
         nextEpoch = nextEpoch.next();
         running.nodes = nodes;
         running.tried = way;
@@ -93,11 +93,11 @@ final class PipelineCanaryPhase {
         } else if (running.phase == Phase.TRYING) {
             routes.waitingFor = "the machines to try their layers";
         }
-        turn.add(new UpkeepEffect.Watch(watched));
+        turn.add(new PlacementEffect.Watch(watched));
         turn.add(
                 running.withAnswers
-                        ? new UpkeepEffect.TryWithAnswers(way)
-                        : new UpkeepEffect.Try(way, running.patience));
+                        ? new PlacementEffect.TryWithAnswers(way)
+                        : new PlacementEffect.Try(way, running.patience));
         return way;
     }
 

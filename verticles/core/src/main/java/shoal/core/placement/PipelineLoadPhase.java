@@ -56,7 +56,7 @@ record PipelineLoadPhase(
                 outcomes.fail(routes.job, PipelineSetupOutcomes.NO_ROOM_FOR_BOTH + ".", false);
                 return;
             }
-            Way old = routes.serving;
+            PipelineRoute old = routes.serving;
             routes.job.prepares = !registry.isLeaving(old)
                     && Holding.stagesOf(cut, nodes).stream()
                             .anyMatch(stage -> !old.runsOn(stage.node())
@@ -71,7 +71,7 @@ record PipelineLoadPhase(
 
     /** Goes back to the broken route if this node, which has just joined, makes that whole again. */
     void returnTo(NodeId node) {
-        if (routes.interrupted instanceof Way before && before.runsOn(node) && isFetchingAround(before)) {
+        if (routes.interrupted instanceof PipelineRoute before && before.runsOn(node) && isFetchingAround(before)) {
             turn.note(false, "node " + node.toShortHex() + " is back before others have its layers");
             outcomes.abandon("a node has come back");
             routes.job = new PipelineSetupJob(false);
@@ -80,14 +80,14 @@ record PipelineLoadPhase(
     }
 
     /** Whether a replacement is still being loaded for a route that could go on with what its nodes have on their disks. */
-    private boolean isFetchingAround(Way broken) {
+    private boolean isFetchingAround(PipelineRoute broken) {
         return routes.job != null
                 && routes.job.phase == Phase.LOADING
                 && !(routes.job.cut.equals(broken.cut()) && routes.job.nodes.equals(broken.nodes()))
                 && registry.working().stream().map(Member::id).toList().containsAll(broken.nodes());
     }
 
-    private void handOver(PipelineSetupJob moving, Way old) {
+    private void handOver(PipelineSetupJob moving, PipelineRoute old) {
         routes.job = null;
         outcomes.interruptForHandOver(old);
         routes.job = new PipelineSetupJob(false);
@@ -147,13 +147,13 @@ record PipelineLoadPhase(
             canaryPhase.tryAll(running, List.of(running.nodes));
         } else {
             layers.inventory().computedBy(running.nodes);
-            turn.add(new UpkeepEffect.Covered(running.cut.size()));
+            turn.add(new PlacementEffect.Covered(running.cut.size()));
             canaryPhase.tryAll(running, layers.inventory().standing().ways());
         }
     }
 
     private void loadStages(PipelineSetupJob running) {
-        Standing then = layers.inventory().standing(running.cut).computedBy(running.nodes);
+        ShardHolders then = layers.inventory().standing(running.cut).computedBy(running.nodes);
         List<Holding> stages = Holding.stagesOf(running.cut, running.nodes);
         for (int shard = 0; shard < stages.size(); shard++) {
             boolean isCramped = running.prepares
@@ -178,7 +178,7 @@ record PipelineLoadPhase(
                 && loading.failure == null
                 && turn.answers() > 0
                 && registry.hasAll(loading.nodes)) {
-            Way early = canaryPhase.launch(loading, loading.nodes);
+            PipelineRoute early = canaryPhase.launch(loading, loading.nodes);
             turn.note(
                     false,
                     "answers go on while layers still come, epoch "
@@ -187,7 +187,7 @@ record PipelineLoadPhase(
     }
 
     /** Returns whether the ticket was open. @param failure null if the load or unload succeeded */
-    boolean transferred(long ticket, UpkeepInput.@Nullable NotLoaded failure) {
+    boolean transferred(long ticket, PlacementInput.@Nullable NotLoaded failure) {
         Holding stage = layers.stageOf(ticket);
         if (!layers.ended(ticket, failure)) {
             return false;

@@ -70,7 +70,7 @@ record PipelinePlanPhase(
                 + registry.unfit();
         if (gathering.deadlineNanos == NEVER) {
             gathering.deadlineNanos = turn.after(DISCOVERY);
-            turn.add(new UpkeepEffect.Discover());
+            turn.add(new PlacementEffect.Discover());
         }
         if (!missing.equals(routes.waitingFor)) {
             routes.waitingFor = missing;
@@ -78,7 +78,7 @@ record PipelinePlanPhase(
         }
     }
 
-    private void handOver(Way way) {
+    private void handOver(PipelineRoute way) {
         List<NodeId> others = layers.inventory().standing().computingWithout(registry.leaving());
         if (others != null) {
             loading.move(way.cut(), others, "hands over");
@@ -91,7 +91,7 @@ record PipelinePlanPhase(
 
     /** Returns whether the node has no spare, so that a better placement must be searched for. */
     boolean slow(NodeId node) {
-        Way way = routes.serving;
+        PipelineRoute way = routes.serving;
         if (way == null || routes.job != null || !way.runsOn(node)) {
             return false;
         }
@@ -100,7 +100,7 @@ record PipelinePlanPhase(
                 true,
                 "node " + node.toShortHex() + ", which runs layers " + way.layersOf(node)
                         + ", computes much slower than it did" + (others == null ? "; it has no spare" : ""));
-        turn.add(new UpkeepEffect.Distrust(node));
+        turn.add(new PlacementEffect.Distrust(node));
         if (others != null) {
             loading.move(way.cut(), others, "node " + node.toShortHex() + " is slow");
         } else {
@@ -110,7 +110,7 @@ record PipelinePlanPhase(
     }
 
     void doubted(NodeId node, String why) {
-        Way way = routes.serving;
+        PipelineRoute way = routes.serving;
         if (way != null && routes.job == null && way.runsOn(node)) {
             List<NodeId> others = layers.inventory().standing().computingWithout(Set.of(node));
             if (others != null) {
@@ -123,11 +123,11 @@ record PipelinePlanPhase(
         planning.phase = Phase.PLANNING;
         long ticket = turn.nextTicket();
         planning.awaited.add(ticket);
-        turn.add(new UpkeepEffect.Plan(ticket, layers.inventory().cut(), rebalancing.sequences(), keep, without));
+        turn.add(new PlacementEffect.Plan(ticket, layers.inventory().cut(), rebalancing.sequences(), keep, without));
     }
 
     /** Returns whether the plan was still awaited. */
-    boolean planned(UpkeepInput.Planned plan) {
+    boolean planned(PlacementInput.Planned plan) {
         PipelineSetupJob planning = routes.job;
         if (rebalancing.isSearch(plan.ticket())) {
             improved(plan);
@@ -147,15 +147,15 @@ record PipelinePlanPhase(
         return true;
     }
 
-    private boolean isPossible(UpkeepInput.Planned plan) {
+    private boolean isPossible(PlacementInput.Planned plan) {
         return registry.hasAll(plan.nodes())
                 && Holding.stagesOf(plan.cut(), plan.nodes()).stream().allMatch(layers.inventory()::allows);
     }
 
     /** A move for speed waits for a long prompt, which it would interrupt, and whose load distorts the nodes' measured speeds. Among nodes that page, it waits for any answer, since a new stage begins without its experts. */
-    private boolean canWait(UpkeepInput.Planned plan) {
+    private boolean canWait(PlacementInput.Planned plan) {
         return !room.isShort(plan.context())
-                && routes.serving instanceof Way way
+                && routes.serving instanceof PipelineRoute way
                 && (turn.prefillsLongPrompt()
                         || turn.answers() > 0
                                 && room.pages(Holding.stagesOf(way), plan.context())
@@ -165,7 +165,7 @@ record PipelinePlanPhase(
                                 registry.memoryBytes(node) > 0); // A machine that stands back for its user offers none.
     }
 
-    private void improved(UpkeepInput.Planned plan) {
+    private void improved(PlacementInput.Planned plan) {
         Layout layout = rebalancing.takeLayout();
         boolean isCurrent = rebalancing.isCurrent();
         if (rebalancing.accepts(plan, better -> isPossible(better) && !canWait(better))) {
@@ -196,7 +196,7 @@ record PipelinePlanPhase(
     }
 
     /** Returns whether the plan was still awaited. */
-    boolean notPlanned(UpkeepInput.NotPlanned refusal) {
+    boolean notPlanned(PlacementInput.NotPlanned refusal) {
         PipelineSetupJob planning = routes.job;
         if (rebalancing.isSearch(refusal.ticket())) {
             rebalancing.searchFailed();
@@ -225,7 +225,7 @@ record PipelinePlanPhase(
             routes.retryNanos = turn.after(DRAINING);
         } else {
             routes.serving = null;
-            turn.add(new UpkeepEffect.Watch(Set.of()));
+            turn.add(new PlacementEffect.Watch(Set.of()));
         }
     }
 }

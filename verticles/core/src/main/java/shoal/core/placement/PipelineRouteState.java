@@ -10,10 +10,10 @@ final class PipelineRouteState {
     /** New requests wait for a failover until it has made no progress for so long. Later ones are refused with the reason. */
     private static final Duration TAKE_OVER = Duration.ofSeconds(30);
 
-    @Nullable Way serving;
+    @Nullable PipelineRoute serving;
 
     /** The route that has just broken. Requests are still accepted, and wait for the next one. */
-    @Nullable Way interrupted;
+    @Nullable PipelineRoute interrupted;
 
     int interruptedContext;
 
@@ -71,7 +71,7 @@ final class PipelineRouteState {
         }
     }
 
-    void suspend(Way broken, int context, String message) {
+    void suspend(PipelineRoute broken, int context, String message) {
         turn.note(true, message);
         serving = null;
         draining = false;
@@ -80,7 +80,7 @@ final class PipelineRouteState {
         interruptedUntilNanos = turn.after(TAKE_OVER);
         retryNanos = NEVER;
         waitingFor = "others to take over; " + message;
-        turn.add(new UpkeepEffect.Suspend(broken, message));
+        turn.add(new PlacementEffect.Suspend(broken, message));
     }
 
     void clear() {

@@ -52,7 +52,7 @@ final class PipelineSetupJob {
     boolean outdated;
 
     /** During LOADING, this is the route that waiting answers take while its last layers still arrive. */
-    @Nullable Way tried;
+    @Nullable PipelineRoute tried;
 
     boolean withAnswers;
     boolean passed;

@@ -16,13 +16,13 @@ record PipelineSetupOutcomes(
         RebalanceTrigger rebalancing) {
     static final String NO_ROOM_FOR_BOTH = "no node has room for its old and its new layers at once";
 
-    void use(Way way, PipelineSetupJob running) {
+    void use(PipelineRoute way, PipelineSetupJob running) {
         if (!registry.hasAll(way.nodes())) {
             fail(running, "a node was lost just after the canary token had passed.", false);
             return;
         }
         if (routes.serving != null) {
-            turn.add(new UpkeepEffect.Suspend(routes.serving, "layers move to another node"));
+            turn.add(new PlacementEffect.Suspend(routes.serving, "layers move to another node"));
         }
         routes.job = null;
         routes.serving = way;
@@ -39,18 +39,18 @@ record PipelineSetupOutcomes(
         Holding.stagesOf(way).forEach(layers.inventory()::add);
         layers.inventory().computedBy(way.nodes());
         layers.follow(way);
-        turn.add(new UpkeepEffect.Watch(Set.copyOf(way.nodes())));
+        turn.add(new PlacementEffect.Watch(Set.copyOf(way.nodes())));
         int beforeSpares = turn.effects().size();
         layers.unloadUnwanted();
         room.switchedTo(way);
-        Standing now = layers.inventory().standing();
+        ShardHolders now = layers.inventory().standing();
         layers.makeSpares();
         turn.effects()
-                .add(beforeSpares, new UpkeepEffect.Use(way, layers.inventory().planned()));
+                .add(beforeSpares, new PlacementEffect.Use(way, layers.inventory().planned()));
         for (int shard = 0; shard < way.cut().size(); shard++) {
             List<NodeId> holders = now.holders().get(shard);
             for (NodeId spare : holders.subList(1, holders.size())) {
-                turn.add(new UpkeepEffect.Introduce(spare, shard, way.cut().get(shard), now.besides(shard)));
+                turn.add(new PlacementEffect.Introduce(spare, shard, way.cut().get(shard), now.besides(shard)));
             }
         }
     }
@@ -63,7 +63,7 @@ record PipelineSetupOutcomes(
             interruptForHandOver(routes.serving);
         } else if (routes.serving != null) {
             turn.note(true, "layers stay where they are: " + why);
-            turn.add(new UpkeepEffect.Watch(Set.copyOf(routes.serving.nodes())));
+            turn.add(new PlacementEffect.Watch(Set.copyOf(routes.serving.nodes())));
             routes.retryNanos = turn.after(PlacementReconciler.RETRY);
         } else if (!failed.outdated && !failed.moves) {
             if (!why.equals(failures.why())) {
@@ -80,13 +80,13 @@ record PipelineSetupOutcomes(
 
     void abandon(String why) {
         if (routes.job != null && routes.job.tried != null && routes.job.withAnswers) {
-            turn.add(new UpkeepEffect.Suspend(routes.job.tried, why));
+            turn.add(new PlacementEffect.Suspend(routes.job.tried, why));
         }
         routes.job = null;
         layers.tidySoon();
     }
 
-    void interrupt(Way broken, String message) {
+    void interrupt(PipelineRoute broken, String message) {
         routes.suspend(broken, layers.inventory().context(), message);
         if (routes.job != null && routes.job.phase != Phase.TRYING) {
             routes.job = null; // A move may load for an hour, and answers wait now.
@@ -94,7 +94,7 @@ record PipelineSetupOutcomes(
         }
     }
 
-    void interruptForHandOver(Way old) {
+    void interruptForHandOver(PipelineRoute old) {
         interrupt(old, NO_ROOM_FOR_BOTH + ", so answers wait for the hand-over");
         registry.leaving().forEach(layers.inventory()::without);
     }

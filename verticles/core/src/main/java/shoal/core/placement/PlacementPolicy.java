@@ -20,7 +20,7 @@ import shoal.codec.expert.ExpertShare;
 import shoal.codec.gguf.LayerWeights;
 
 /**
- * Decides where a model's layers go, and whether they move. It chooses the nodes, the cuts and the context that {@link Fitting} is
+ * Decides where a model's layers go, and whether they move. It chooses the nodes, the cuts and the context that {@link ContextFitting} is
  * asked about, and leaves a load to the {@link LayoutPlanner}. It is pure, but a search among many nodes takes seconds.
  */
 public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, Questions questions) {
@@ -93,22 +93,22 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
      * @param shares as {@link PlacementPolicy#shares}, whether the layers move or stay
      */
     public record Move(
-            @Nullable Way better, int context, @Nullable Layout layout, Map<NodeId, ExpertShare> shares) {
+            @Nullable PipelineRoute better, int context, @Nullable Layout layout, Map<NodeId, ExpertShare> shares) {
         /** The answer to the search with this ticket. */
-        public UpkeepInput.Planned planned(long ticket, long searchNanos) {
+        public PlacementInput.Planned planned(long ticket, long searchNanos) {
             return better == null
-                    ? new UpkeepInput.Planned(ticket, List.of(), List.of(), searchNanos, 0)
-                    : new UpkeepInput.Planned(ticket, better.cut(), better.nodes(), searchNanos, context);
+                    ? new PlacementInput.Planned(ticket, List.of(), List.of(), searchNanos, 0)
+                    : new PlacementInput.Planned(ticket, better.cut(), better.nodes(), searchNanos, context);
         }
     }
 
     /** @throws PlacementPlanner.NoPlacementException if the nodes do not hold the least context */
-    public Fitting.Fit place(Occasion occasion) {
-        return Fitting.evened(place(occasion, null));
+    public ContextFitting.Fit place(Occasion occasion) {
+        return ContextFitting.evened(place(occasion, null));
     }
 
     /** Looks for a plan that is worth moving to. It throws as {@link #place} does. */
-    public Move improve(Way now, Situation situation) {
+    public Move improve(PipelineRoute now, Situation situation) {
         if (underLoad(now, situation) instanceof Loaded loaded) {
             if (loaded.better() instanceof LayoutPlanner.Plan plan) {
                 return new Move(
@@ -117,14 +117,14 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                 return new Move(null, 0, null, Map.of());
             }
         }
-        Fitting.Fit best = place(Occasion.IDEAL, trunkOf(now));
+        ContextFitting.Fit best = place(Occasion.IDEAL, trunkOf(now));
         Layout layout = situation.layout();
         PlacementPlan chosen = relievesOne(best, now) || layout.requests() > 1 && slowsLoneRequest(best, now)
                 ? best.plan()
                 : clearlyBetter(best, now);
         if (chosen != null) {
-            Fitting.Fit fit =
-                    chosen == best.plan() ? Fitting.evened(best) : new Fitting.Fit(best.cut(), chosen, best.mixture());
+            ContextFitting.Fit fit =
+                    chosen == best.plan() ? ContextFitting.evened(best) : new ContextFitting.Fit(best.cut(), chosen, best.mixture());
             return new Move(way(fit), fit.context(), Layout.LONE, shares(best.mixture()));
         }
         // Whole replicas stay for the next load, since they are spares too.
@@ -135,7 +135,7 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /** The pipelines that the load has, or is about to get; null if there is no load that replicas could take. */
-    public @Nullable LoadForecast forecast(Way now, Situation situation) {
+    public @Nullable LoadForecast forecast(PipelineRoute now, Situation situation) {
         if (!(underLoad(now, situation) instanceof Loaded loaded)) {
             return null;
         }
@@ -150,20 +150,20 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /** @param others as in {@link LayoutPlanner#better} */
-    private record Loaded(LayoutPlanner planner, int context, boolean mustMove, List<Way> others) {
+    private record Loaded(LayoutPlanner planner, int context, boolean mustMove, List<PipelineRoute> others) {
         LayoutPlanner.@Nullable Plan better() {
             return planner.better(mustMove, others);
         }
     }
 
     /** Null without a load, and where one pipeline must take it: with pinned nodes, or with experts that do not fit. */
-    private @Nullable Loaded underLoad(Way now, Situation situation) {
+    private @Nullable Loaded underLoad(PipelineRoute now, Situation situation) {
         Demand demand = situation.demand();
         if (demand.requests() < 2) {
             return null;
         }
         // The search for one sequence is quick, and it chooses the nodes and the least context.
-        Fitting.Fit lone = new PlacementPolicy(
+        ContextFitting.Fit lone = new PlacementPolicy(
                         model,
                         new Settings(settings.placeBy, true, settings.neededContext, settings.longestContext),
                         nodes,
@@ -183,15 +183,15 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                 .toList()
                 .containsAll(now.nodes());
         boolean mustMove =
-                relievesOne(lone, now) || isPresent && Moving.lengthensContext(question, lone.plan(), standing);
+                relievesOne(lone, now) || isPresent && RebalancePolicy.lengthensContext(question, lone.plan(), standing);
         if (!isPresent && !mustMove) {
             return null;
         }
         int positions = (int) Math.min(
                 Integer.MAX_VALUE / 2, (long) Math.min(demand.requests(), ROOM_FOR_REQUESTS) * demand.length());
-        Fitting.Cut cut = lone.cut();
+        ContextFitting.Cut cut = lone.cut();
         if (positions > lone.context() && positions <= settings.longestContext) {
-            cut = new Fitting.Cut(cut.parts(), question.withContext(positions));
+            cut = new ContextFitting.Cut(cut.parts(), question.withContext(positions));
         }
         Map<NodeId, Long> loadedBytes = nodes.stream()
                 .collect(Collectors.toMap(
@@ -210,21 +210,21 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                 cut == lone.cut() || mustMove ? List.of(way(lone)) : List.of());
     }
 
-    private static boolean isSame(Way one, Way other) {
+    private static boolean isSame(PipelineRoute one, PipelineRoute other) {
         return Holding.stagesOf(one).equals(Holding.stagesOf(other));
     }
 
-    private Way way(Fitting.Fit fit) {
+    private PipelineRoute way(ContextFitting.Fit fit) {
         Stages stages = stages(fit);
-        return new Way(Epoch.FIRST, stages.cut, stages.computing());
+        return new PipelineRoute(Epoch.FIRST, stages.cut, stages.computing());
     }
 
-    private static @Nullable NodeId trunkOf(Way now) {
+    private static @Nullable NodeId trunkOf(PipelineRoute now) {
         return Set.copyOf(now.nodes()).size() == 1 ? now.nodes().getFirst() : null;
     }
 
     /** Whether a node that stands back computes now, and the others can do without it. */
-    private boolean relievesOne(Fitting.Fit best, Way now) {
+    private boolean relievesOne(ContextFitting.Fit best, PipelineRoute now) {
         return nodes.stream()
                 .anyMatch(node -> node.standsBack
                         && now.runsOn(node.id)
@@ -233,7 +233,7 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /** A primary that was cut for a load has no claim to the doubt that otherwise keeps layers in place. */
-    private boolean slowsLoneRequest(Fitting.Fit best, Way now) {
+    private boolean slowsLoneRequest(ContextFitting.Fit best, PipelineRoute now) {
         PlacementPlanner.Question question = best.cut().question();
         return question.sequences() == 1
                 && question.candidates().stream()
@@ -252,11 +252,11 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                         || nodes.stream().anyMatch(node -> node.paging != null && node.paging.limitBytes() > 0));
         return nodes.size() < 2 || mustPage
                 ? 0
-                : Fitting.dense(List.of(cut(model.finest, nodes, false))).longestContext(most);
+                : ContextFitting.dense(List.of(cut(model.finest, nodes, false))).longestContext(most);
     }
 
     /** The present shards stay stages. Of any finer parts, each node's run becomes one. */
-    public Stages stages(Fitting.Fit fit) {
+    public Stages stages(ContextFitting.Fit fit) {
         List<LayerRange> ranges = fit.cut().ranges();
         if (ranges.equals(model.shards.stream().map(LayerWeights.Part::layers).toList())) {
             return new Stages(ranges, fit.plan().placement());
@@ -282,12 +282,12 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
      *
      * @param trunk the node that runs all layers now, or null
      */
-    private Fitting.Fit place(Occasion occasion, @Nullable NodeId trunk) {
+    private ContextFitting.Fit place(Occasion occasion, @Nullable NodeId trunk) {
         List<Node> plugged = nodes.stream().filter(node -> !node.standsBack).toList();
         if (plugged.isEmpty() || plugged.size() == nodes.size()) {
             return placeOn(nodes, occasion, trunk);
         }
-        Fitting.Fit without;
+        ContextFitting.Fit without;
         try {
             without = placeOn(plugged, occasion, trunk);
         } catch (PlacementPlanner.NoPlacementException allAreNeeded) {
@@ -297,30 +297,30 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
                 >= cut(model.shards, plugged, false).question().cuts().positions()) {
             return without;
         }
-        Fitting.Fit with = placeOn(nodes, occasion, trunk);
+        ContextFitting.Fit with = placeOn(nodes, occasion, trunk);
         return with.context() > without.context() ? with : without;
     }
 
-    private Fitting.Fit placeOn(List<Node> some, Occasion occasion, @Nullable NodeId trunk) {
+    private ContextFitting.Fit placeOn(List<Node> some, Occasion occasion, @Nullable NodeId trunk) {
         boolean keep = occasion == Occasion.FAILOVER;
-        Fitting.Cut finest = cut(model.finest, some, keep);
+        ContextFitting.Cut finest = cut(model.finest, some, keep);
         // A node that has all experts in memory does not begin to page them for a long request.
         boolean needsLayers = Math.min(settings.neededContext, settings.longestContext) > ContextLengths.USUAL;
         // After a loss the same cut comes first: no node reloads layers for it.
-        var fitting = new Fitting(
+        var fitting = new ContextFitting(
                 keep && model.isUnsplit ? List.of(cut(model.shards, some, true), finest) : List.of(finest),
                 cut -> model.experts.isEmpty() || needsLayers
                         ? null
                         : mixture(cut, some).choose(settings.placeBy, trunk));
-        Fitting.Fit fit = occasion == Occasion.FIRST ? fitting.placeFirst() : fitting.place();
+        ContextFitting.Fit fit = occasion == Occasion.FIRST ? fitting.placeFirst() : fitting.place();
         // Answers wait, and one node reads its disk far sooner than others fetch gigabytes.
         if (keep
                 && model.isUnsplit
                 && !isByExperts()
                 && pagesBadly(fit, some)
                 && mixture(finest, some).fromOneDisk() instanceof MixturePlanner.Choice alone) {
-            return new Fitting.Fit(
-                    new Fitting.Cut(model.finest, alone.chosen().question()),
+            return new ContextFitting.Fit(
+                    new ContextFitting.Cut(model.finest, alone.chosen().question()),
                     alone.chosen().plan(),
                     alone);
         }
@@ -332,12 +332,12 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
         return settings.placeBy.equals("experts");
     }
 
-    private Fitting.Cut cut(List<LayerWeights.Part> parts, List<Node> some, boolean keep) {
-        return new Fitting.Cut(
+    private ContextFitting.Cut cut(List<LayerWeights.Part> parts, List<Node> some, boolean keep) {
+        return new ContextFitting.Cut(
                 parts, questions.ask(parts, some.stream().map(Node::id).collect(Collectors.toSet()), keep));
     }
 
-    private MixturePlanner mixture(Fitting.Cut cut, List<Node> some) {
+    private MixturePlanner mixture(ContextFitting.Cut cut, List<Node> some) {
         var paging = new HashMap<NodeId, Result.Paging>();
         for (Node node : some) {
             if (node.paging != null) {
@@ -348,14 +348,14 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /** Whether the survivors of a loss would page experts together only after a long wait, or with hardly a context. */
-    private static boolean pagesBadly(Fitting.Fit fit, List<Node> some) {
+    private static boolean pagesBadly(ContextFitting.Fit fit, List<Node> some) {
         return fit.mixture() instanceof MixturePlanner.Choice choice
                 && choice.chosen().kind() != MixturePlanner.Kind.LAYERS
                 && (fit.fetches() || some.stream().anyMatch(node -> isCrammed(node, fit)));
     }
 
     /** Whether a node gets a further stage beside those that nearly fill it. They keep their experts, so hardly a context would be left. */
-    private static boolean isCrammed(Node node, Fitting.Fit fit) {
+    private static boolean isCrammed(Node node, ContextFitting.Fit fit) {
         List<LayerRange> stages = IntStream.range(0, fit.cut().parts().size())
                 .filter(part -> fit.plan().placement().first(part).equals(node.id))
                 .mapToObj(fit.cut().ranges()::get)
@@ -367,7 +367,7 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /** The present primary in the parts of this fit; null if its stages are not made of those. */
-    private static @Nullable Placement standing(Fitting.Fit fit, Way now) {
+    private static @Nullable Placement standing(ContextFitting.Fit fit, PipelineRoute now) {
         var byPart = new ArrayList<List<NodeId>>();
         for (LayerRange part : fit.cut().ranges()) {
             IntStream.range(0, now.cut().size())
@@ -378,16 +378,16 @@ public record PlacementPolicy(Model model, Settings settings, List<Node> nodes, 
     }
 
     /** Returns a plan that is clearly better than the present pipeline, or null. */
-    private @Nullable PlacementPlan clearlyBetter(Fitting.Fit best, Way now) {
+    private @Nullable PlacementPlan clearlyBetter(ContextFitting.Fit best, PipelineRoute now) {
         if (!(standing(best, now) instanceof Placement standing)) {
             return null;
         }
         PlacementPlanner.Question question = best.cut().question();
         boolean isDue = best.mixture() != null
                 && (shares(best.mixture()).isEmpty()
-                        ? Moving.endsPaging(question, best.plan(), standing)
+                        ? RebalancePolicy.endsPaging(question, best.plan(), standing)
                         : !Set.copyOf(now.nodes())
                                 .equals(Set.copyOf(stages(best).computing())));
-        return isDue ? best.plan() : Moving.choose(question, best.plan(), standing);
+        return isDue ? best.plan() : RebalancePolicy.choose(question, best.plan(), standing);
     }
 }

@@ -16,14 +16,14 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.core.member.ControlPlane;
 import shoal.core.placement.PipelineSetupJob.Phase;
 import shoal.codec.wire.ErrorCode;
 
 /**
- * Brings the nodes to the plan, and keeps a pipeline up while they join, leave, die and pause. A {@link Way} is a route through the nodes.
+ * Brings the nodes to the plan, and keeps a pipeline up while they join, leave, die and pause. A {@link PipelineRoute} is a route through the nodes.
  *
  * <p>At most one {@link PipelineSetupJob} runs at a time, and it ends when a canary token has passed a new way:
  *
@@ -40,7 +40,7 @@ import shoal.codec.wire.ErrorCode;
  * <p>This class hands each event to the part that it concerns. {@link PipelinePlanPhase}, {@link PipelineLoadPhase} and {@link PipelineCanaryPhase} have the
  * phases, and {@link PipelineSetupOutcomes} the end; each calls only those after it.
  */
-public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEffect> {
+public final class PlacementReconciler implements StateMachine<PlacementInput, PlacementEffect> {
     public static final Duration RETRY = Duration.ofSeconds(1);
 
     /**
@@ -88,12 +88,12 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
     }
 
     /** Returns the route that is ready now, or null. */
-    public @Nullable Way ready() {
+    public @Nullable PipelineRoute ready() {
         return routes.draining ? null : routes.serving;
     }
 
     /** Returns the route that accepts requests, because it is ready or a failover is under way; otherwise null. */
-    public @Nullable Way accepting() {
+    public @Nullable PipelineRoute accepting() {
         return routes.serving != null || routes.draining ? ready() : routes.interrupted;
     }
 
@@ -211,7 +211,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
      * @param replicas as in {@link Situation}
      * @param interchangeable as in {@link Situation}
      */
-    public Situation situation(int length, List<Way> replicas, Set<NodeId> interchangeable) {
+    public Situation situation(int length, List<PipelineRoute> replicas, Set<NodeId> interchangeable) {
         NodeSpeeds speeds = registry.speeds;
         boolean isLoad = length > 0 && rebalancing.followsDemand() && sequences() > 1;
         return new Situation(
@@ -244,7 +244,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         return sequences() > 1 && answers || isFull ? "it has requests of its own" : "";
     }
 
-    /** Tells what a search has found for the nodes beside the primary. The search's {@link UpkeepInput.Planned} must follow. */
+    /** Tells what a search has found for the nodes beside the primary. The search's {@link PlacementInput.Planned} must follow. */
     public void propose(long ticket, @Nullable Layout layout) {
         rebalancing.propose(ticket, layout);
     }
@@ -296,67 +296,67 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
     }
 
     @Override
-    public List<UpkeepEffect> handle(UpkeepInput input, long now) {
+    public List<PlacementEffect> handle(PlacementInput input, long now) {
         turn.begin(now);
         boolean needsOtherSpares = layers.followDemand();
         switch (input) {
-            case UpkeepInput.Found(ModelParts parts, List<LayerRange> cut) -> {
+            case PlacementInput.Found(ModelParts parts, List<LayerRange> cut) -> {
                 layers.found(parts, cut);
                 routes.waitingFor = routes.needed + " node(s) to join";
             }
-            case UpkeepInput.Inherit(List<LayerRange> cut, List<NodeId> nodes) -> {
+            case PlacementInput.Inherit(List<LayerRange> cut, List<NodeId> nodes) -> {
                 layers.inherit(cut, nodes);
                 routes.needed = 1;
             }
-            case UpkeepInput.Work() -> {
+            case PlacementInput.Work() -> {
                 working = true;
                 tend();
             }
-            case UpkeepInput.Rest() -> rest();
-            case UpkeepInput.Asked() -> rebalancing.unsettle();
-            case UpkeepInput.Outgrown() -> {
+            case PlacementInput.Rest() -> rest();
+            case PlacementInput.Asked() -> rebalancing.unsettle();
+            case PlacementInput.Outgrown() -> {
                 room.outgrown();
                 rebalancing.forgetRefused(); // A move that was not worth a pause may be now.
                 rebalancing.searchSoon();
                 tend();
             }
-            case UpkeepInput.Room share -> shareChanged(share);
-            case UpkeepInput.Came(Member node) -> {
+            case PlacementInput.Room share -> shareChanged(share);
+            case PlacementInput.Came(Member node) -> {
                 rebalancing.unsettle();
                 came(node);
             }
-            case UpkeepInput.Described(Member node) -> tendIf(registry.has(node.id()) && layers.hasLostSpares(node));
-            case UpkeepInput.Silent(NodeId node) -> registry.remove(node);
-            case UpkeepInput.Went(NodeId node, String why) -> went(node, why);
-            case UpkeepInput.WantsToLeave(NodeId node) -> {
+            case PlacementInput.Described(Member node) -> tendIf(registry.has(node.id()) && layers.hasLostSpares(node));
+            case PlacementInput.Silent(NodeId node) -> registry.remove(node);
+            case PlacementInput.Went(NodeId node, String why) -> went(node, why);
+            case PlacementInput.WantsToLeave(NodeId node) -> {
                 registry.leaves(node, true);
                 tend();
             }
-            case UpkeepInput.Slow(NodeId node) -> tendIf(planning.slow(node));
-            case UpkeepInput.Doubted(NodeId node, String why) -> planning.doubted(node, why);
-            case UpkeepInput.Faulty(Epoch epoch) -> faulty(epoch);
-            case UpkeepInput.HeardOf(Epoch other) -> canaryPhase.heardOf(other);
-            case UpkeepInput.Planned plan -> tendIf(planning.planned(plan));
-            case UpkeepInput.NotPlanned refusal -> tendIf(planning.notPlanned(refusal));
-            case UpkeepInput.Fetching(NodeId node, var progress) -> {
+            case PlacementInput.Slow(NodeId node) -> tendIf(planning.slow(node));
+            case PlacementInput.Doubted(NodeId node, String why) -> planning.doubted(node, why);
+            case PlacementInput.Faulty(Epoch epoch) -> faulty(epoch);
+            case PlacementInput.HeardOf(Epoch other) -> canaryPhase.heardOf(other);
+            case PlacementInput.Planned plan -> tendIf(planning.planned(plan));
+            case PlacementInput.NotPlanned refusal -> tendIf(planning.notPlanned(refusal));
+            case PlacementInput.Fetching(NodeId node, var progress) -> {
                 if (routes.job != null && layers.stageLoads().heard(node, progress, routes.job.awaited, now)) {
                     routes.advanced();
                 }
             }
-            case UpkeepInput.Computing(Epoch epoch) -> canaryPhase.computing(epoch);
-            case UpkeepInput.Usable(long ticket) -> loading.usable(ticket);
-            case UpkeepInput.Loaded(long ticket) -> {
+            case PlacementInput.Computing(Epoch epoch) -> canaryPhase.computing(epoch);
+            case PlacementInput.Usable(long ticket) -> loading.usable(ticket);
+            case PlacementInput.Loaded(long ticket) -> {
                 rebalancing.unsettle();
                 tendIf(loading.transferred(ticket, null));
             }
-            case UpkeepInput.NotLoaded refusal -> tendIf(loading.transferred(refusal.ticket(), refusal));
-            case UpkeepInput.Passed(Epoch epoch) -> tendIf(canaryPhase.passed(epoch));
-            case UpkeepInput.Offered offer -> {
+            case PlacementInput.NotLoaded refusal -> tendIf(loading.transferred(refusal.ticket(), refusal));
+            case PlacementInput.Passed(Epoch epoch) -> tendIf(canaryPhase.passed(epoch));
+            case PlacementInput.Offered offer -> {
                 room.offered(offer);
                 tend();
             }
-            case UpkeepInput.NotPassed(Epoch epoch, String why) -> tendIf(canaryPhase.notPassed(epoch, why));
-            case UpkeepInput.Tick() -> tick();
+            case PlacementInput.NotPassed(Epoch epoch, String why) -> tendIf(canaryPhase.notPassed(epoch, why));
+            case PlacementInput.Tick() -> tick();
         }
         tendIf(needsOtherSpares);
         return turn.effects();
@@ -375,7 +375,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         if (layers.isModelKnown()) {
             layers.rest();
         }
-        turn.add(new UpkeepEffect.Watch(Set.of()));
+        turn.add(new PlacementEffect.Watch(Set.of()));
     }
 
     private void came(Member node) {
@@ -422,13 +422,13 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         }
         if (routes.job != null && routes.job.tried != null && routes.job.tried.runsOn(node)) {
             if (routes.job.withAnswers) {
-                turn.add(new UpkeepEffect.Suspend(routes.job.tried, lost));
+                turn.add(new PlacementEffect.Suspend(routes.job.tried, lost));
             }
             tendIf(canaryPhase.notPassed(routes.job.tried.epoch(), lost));
         }
         // A lost node will never answer its open transfers.
         for (long ticket : layers.openAt(node)) {
-            tendIf(loading.transferred(ticket, new UpkeepInput.NotLoaded(ticket, lost, ErrorCode.LOST)));
+            tendIf(loading.transferred(ticket, new PlacementInput.NotLoaded(ticket, lost, ErrorCode.LOST)));
         }
         if (routes.job != null
                 && routes.job.phase == Phase.LOADING
@@ -439,7 +439,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         tend();
     }
 
-    private void shareChanged(UpkeepInput.Room share) {
+    private void shareChanged(PlacementInput.Room share) {
         layers.setLean(share.lean());
         if (share.differs()) {
             room.shareChanged();
@@ -505,7 +505,7 @@ public final class PlacementReconciler implements Machine<UpkeepInput, UpkeepEff
         if (routes.job != null || routes.serving == null) {
             layers.postponeEvictions();
         }
-        if (routes.job == null && routes.serving instanceof Way way) {
+        if (routes.job == null && routes.serving instanceof PipelineRoute way) {
             layers.tidyIfDue();
             layers.unloadSurplus();
             if (room.takeReasonToRejoin(way) instanceof String why) {

@@ -26,7 +26,7 @@ final class RebalanceTrigger {
     private final @Nullable Integer placedFor;
     private final ConcurrencyEstimator concurrency = new ConcurrencyEstimator();
     /** The route for which a better one is being searched, and the search's ticket. */
-    private @Nullable Way improving;
+    private @Nullable PipelineRoute improving;
 
     private long improvingTicket;
     /** What that search has found for the other nodes. */
@@ -100,12 +100,12 @@ final class RebalanceTrigger {
         }
     }
 
-    void searchIfDue(Way way) {
+    void searchIfDue(PipelineRoute way) {
         if (improvementDue && improving == null && registry.leaving().isEmpty()) {
             improvementDue = false;
             improving = way;
             improvingTicket = turn.nextTicket();
-            turn.add(new UpkeepEffect.Improve(improvingTicket, way, sequences()));
+            turn.add(new PlacementEffect.Improve(improvingTicket, way, sequences()));
         }
     }
 
@@ -140,7 +140,7 @@ final class RebalanceTrigger {
     }
 
     /** Ends the search, and returns whether to move to what it has found. */
-    boolean accepts(UpkeepInput.Planned plan, Predicate<UpkeepInput.Planned> isPossible) {
+    boolean accepts(PlacementInput.Planned plan, Predicate<PlacementInput.Planned> isPossible) {
         boolean current = isCurrent();
         improvementDue |= !current; // An answer may be waiting for what it was to find.
         improving = null;

@@ -15,7 +15,7 @@ final class ReconcileContext {
 
     private final IntSupplier answers;
     private final BooleanSupplier prefillsLongPrompt;
-    private final List<UpkeepEffect> pending = new ArrayList<>();
+    private final List<PlacementEffect> pending = new ArrayList<>();
     private long nowNanos;
     private long lastTicket;
     private String toldWaiting = "";
@@ -30,11 +30,11 @@ final class ReconcileContext {
         nowNanos = now;
     }
 
-    List<UpkeepEffect> effects() {
+    List<PlacementEffect> effects() {
         return pending;
     }
 
-    void add(UpkeepEffect effect) {
+    void add(PlacementEffect effect) {
         pending.add(effect);
     }
 
@@ -63,11 +63,11 @@ final class ReconcileContext {
     void tellWaiting(String reason) {
         if (!reason.equals(toldWaiting)) {
             toldWaiting = reason;
-            add(new UpkeepEffect.Waiting(reason));
+            add(new PlacementEffect.Waiting(reason));
         }
     }
 
     void note(boolean warning, String text) {
-        add(new UpkeepEffect.Note(warning, text));
+        add(new PlacementEffect.Note(warning, text));
     }
 }

@@ -17,7 +17,7 @@ import shoal.codec.base.NodeId;
 public record Situation(
         Demand demand,
         Layout layout,
-        List<Way> replicas,
+        List<PipelineRoute> replicas,
         Set<NodeId> interchangeable,
         NodeSpeeds.Snapshot speeds,
         boolean isUnsettled) {

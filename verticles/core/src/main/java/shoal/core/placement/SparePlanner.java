@@ -54,7 +54,7 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
                         ""))
                 .toList();
         var holders =
-                new Standing(runs.stream().map(run -> placed.get(run.first())).toList());
+                new ShardHolders(runs.stream().map(run -> placed.get(run.first())).toList());
         var reserves = new ArrayList<LayerRange>();
         // Each node first gets one run, so that it can replace one node as a whole.
         for (int most : new int[] {1, Integer.MAX_VALUE}) {
@@ -86,7 +86,7 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
      * @param copies so many nodes are enough for a stage, with the one that computes it
      */
     public List<Holding> missing(
-            Standing holders, Collection<LayerRange> reserves, List<Member> nodes, Set<Holding> failed, int copies) {
+            ShardHolders holders, Collection<LayerRange> reserves, List<Member> nodes, Set<Holding> failed, int copies) {
         if (holders.holders().stream().allMatch(each -> each.size() >= copies)) {
             return List.of();
         }
@@ -94,13 +94,13 @@ public record SparePlanner(ModelParts parts, List<LayerRange> cut) {
         List<Long> sizes = cut.stream().map(parts::memory).toList();
         List<PlacementPlanner.Candidate> candidates =
                 nodes.stream().map(this::candidate).toList();
-        Set<Standing.Spare> barred = failed.stream()
+        Set<ShardHolders.Spare> barred = failed.stream()
                 .filter(holding -> cut.contains(holding.layers()))
-                .map(holding -> new Standing.Spare(holding.node(), cut.indexOf(holding.layers())))
+                .map(holding -> new ShardHolders.Spare(holding.node(), cut.indexOf(holding.layers())))
                 .collect(Collectors.toSet());
         Privacy privacy = parts.privacyOf(cut);
-        Standing planned = holders;
-        while (planned.nextSpare(sizes, candidates, barred, privacy) instanceof Standing.Spare spare
+        ShardHolders planned = holders;
+        while (planned.nextSpare(sizes, candidates, barred, privacy) instanceof ShardHolders.Spare spare
                 && planned.holders().get(spare.shard()).size() < copies) {
             planned = planned.with(spare.shard(), spare.node());
             next.add(new Holding(spare.node(), cut.get(spare.shard())));

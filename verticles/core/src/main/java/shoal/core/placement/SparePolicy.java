@@ -93,7 +93,7 @@ record SparePolicy(Layout layout, LayerInventory inventory, List<Node> nodes, bo
         return inventory
                 .sparePlanner()
                 .missing(
-                        new Standing(inventory.planned(chosen).holders().stream()
+                        new ShardHolders(inventory.planned(chosen).holders().stream()
                                 .map(all -> all.stream().filter(counts).toList())
                                 .toList()),
                         reserves.values(),

@@ -58,7 +58,7 @@ final class ThroughputModel {
     private final double fillTokens;
 
     /** @param loadedBytes the weights that each node has been measured with */
-    ThroughputModel(Fitting.Cut cut, Demand demand, NodeSpeeds.Snapshot table, Map<NodeId, Long> loadedBytes) {
+    ThroughputModel(ContextFitting.Cut cut, Demand demand, NodeSpeeds.Snapshot table, Map<NodeId, Long> loadedBytes) {
         this.demand = demand;
         question = cut.question();
         ranges = cut.ranges();
@@ -110,7 +110,7 @@ final class ThroughputModel {
     }
 
     /** Null if one of its nodes is no candidate, or one of its stages is not made of whole parts. A node's neighbouring stages become one. */
-    @Nullable Chain chain(Way way) {
+    @Nullable Chain chain(PipelineRoute way) {
         var nodes = new ArrayList<Integer>();
         var ends = new ArrayList<Integer>();
         for (Holding stage : Holding.stagesOf(way)) {

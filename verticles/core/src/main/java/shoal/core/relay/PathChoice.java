@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
 import shoal.codec.base.Endpoint;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Chooses the route on which one side of a link sends; each side chooses for itself. A route is used only after it has
@@ -24,7 +24,7 @@ import shoal.codec.base.Machine;
  *
  * <p>Where a peer answers at several of its own addresses, each gets a {@link PathRate}, and the widest is used.
  */
-public final class PathChoice implements Machine<PathChoice.Input, PathChoice.Effect> {
+public final class PathChoice implements StateMachine<PathChoice.Input, PathChoice.Effect> {
     /** An event. */
     public sealed interface Input {
         /** The relays that this side is registered at now. */

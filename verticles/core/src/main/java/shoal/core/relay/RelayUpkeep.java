@@ -3,14 +3,14 @@ package shoal.core.relay;
 import java.util.ArrayList;
 import java.util.List;
 import shoal.codec.base.Backoff;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Keeps one process registered at one relay. It dials over UDP, over TCP too when UDP stays silent, and goes back to UDP when that
  * works again. It binds the registration to the present address often enough that a router may forget its mappings unnoticed. A
  * registration is replaced before it is given up.
  */
-public final class RelayUpkeep implements Machine<RelayUpkeep.Input, RelayUpkeep.Effect> {
+public final class RelayUpkeep implements StateMachine<RelayUpkeep.Input, RelayUpkeep.Effect> {
     /** What can happen. */
     public sealed interface Input {
         /** The relay is wanted now, whatever the back-off says. */

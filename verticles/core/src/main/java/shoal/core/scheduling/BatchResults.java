@@ -200,7 +200,7 @@ void failed(MicroBatch batch, BatchFrame.StageFailed failure, long asideUntilNan
 
     private void take(Sequence sequence, SessionToken sampled) {
         if (sequence.generated() == 0 && (sequence.cached > 0 || sequence.request.scorePrompt())) {
-            generations.news.add(new SchedulerEffect.PromptRead(sequence.id(), sequence.cached, sequence.scores.all()));
+            generations.news.add(new SchedulerEffect.PromptPrefilled(sequence.id(), sequence.cached, sequence.scores.all()));
         }
         if (sequence.request.endTokens().contains(sampled.token())) {
             generations.finish(sequence, StopReason.EOS);

@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.TextBatchHead;
 
@@ -23,7 +23,7 @@ import shoal.codec.wire.TextBatchHead;
  * Short requests of one user share a batch. Stages keep nothing
  * of a finished text, so after a loss the texts that have no vector yet are simply sent again.
  */
-public final class EmbeddingQueue implements Machine<EmbeddingQueue.Input, EmbeddingQueue.Effect> {
+public final class EmbeddingQueue implements StateMachine<EmbeddingQueue.Input, EmbeddingQueue.Effect> {
     /** Enough rows for fast matrix products, and few enough that a short request does not wait long. */
     static final int BATCH_TOKENS = 512;
 

@@ -23,7 +23,7 @@ import java.util.function.LongToIntFunction;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.TimeLeft;
 import shoal.core.draft.Proposal;
 import shoal.core.draft.Proposer;
@@ -39,12 +39,12 @@ import shoal.codec.wire.Slice;
  * <p>The token ids kept here are the source of truth for each sequence. After a failover, a new stage is refilled from
  * them or from the previous stage's replay log, and each generation continues where it stopped.
  */
-public final class Scheduler implements Machine<SchedulerInput, SchedulerEffect> {
+public final class Scheduler implements StateMachine<SchedulerInput, SchedulerEffect> {
     /** Asking again cannot help while the layers have no machine. */
     static final String NO_SUCCESSOR =
             "Switch that machine on, or let another one join; shoal status says what is missing.";
 
-    /** The most generations for which {@link SchedulerEffect.Guess} is emitted at a time. */
+    /** The most generations for which {@link SchedulerEffect.Draft} is emitted at a time. */
     public static final int MOST_GUESSED_SEQUENCES = SpeculativeDecoding.MOST_SEQUENCES;
 
     /** The session id of the canary, the token that tests a new pipeline. */
@@ -168,13 +168,13 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
         return sequence;
     }
 
-    /** Asks for {@link SchedulerEffect.Guess} wherever a draft model pays. */
+    /** Asks for {@link SchedulerEffect.Draft} wherever a draft model pays. */
     public Scheduler withDraftModel() {
         speculation.useModel(() -> true);
         return this;
     }
 
-    /** Replaces the constructor's source, and asks for {@link SchedulerEffect.Guess} under a grammar, and while there is a draft model. */
+    /** Replaces the constructor's source, and asks for {@link SchedulerEffect.Draft} under a grammar, and while there is a draft model. */
     public Scheduler draftingFrom(Proposer lookup, BooleanSupplier hasDraftModel) {
         speculation.useLookupAndGrammars(lookup);
         speculation.useModel(hasDraftModel);
@@ -384,7 +384,7 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
                     generations.fail(sequence, ErrorCode.CANCELLED, ErrorCode.CANCELLED.sentence());
                 }
             }
-            case SchedulerInput.Guessed(long session, int line, int _, List<Integer> tokens) ->
+            case SchedulerInput.Drafted(long session, int line, int _, List<Integer> tokens) ->
                 proposed(new SchedulerInput.Proposed(
                         session,
                         line,
@@ -392,7 +392,7 @@ this.workload = new SchedulerLoadView(admitted, generations.sequences, cost, thi
                                 .map(token -> new Proposal(token, Proposal.Source.MODEL))
                                 .toList()));
             case SchedulerInput.Proposed answer -> proposed(answer);
-            case SchedulerInput.ReadElsewhere(long session, int from, int to) -> {
+            case SchedulerInput.PrefilledElsewhere(long session, int from, int to) -> {
                 if (state == State.RUNNING) {
                     admitted.connector.appended(session, from, to);
                 }

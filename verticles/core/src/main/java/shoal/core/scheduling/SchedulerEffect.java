@@ -27,17 +27,17 @@ public sealed interface SchedulerEffect {
      * @param cached first tokens of the prompt whose keys and values were reused
      * @param scores of each token of the prompt but the first, if they were asked for
      */
-    record PromptRead(long session, int cached, List<SessionToken> scores) implements SchedulerEffect {}
+    record PromptPrefilled(long session, int cached, List<SessionToken> scores) implements SchedulerEffect {}
 
     /**
      * Ask for draft tokens, if {@link Scheduler#withDraftModel} or {@link Scheduler#draftingFrom} applies. The driver must answer with
-     * {@link SchedulerInput.Proposed} or {@link SchedulerInput.Guessed}.
+     * {@link SchedulerInput.Proposed} or {@link SchedulerInput.Drafted}.
      *
      * @param line a tag that the answer repeats
      * @param sure how many of the tokens are verified
      * @param most how many tokens the draft model is to add; 0 to ask only for those that a grammar forces
      */
-    record Guess(long session, int line, List<Integer> tokens, int sure, int most, Sampling sampling)
+    record Draft(long session, int line, List<Integer> tokens, int sure, int most, Sampling sampling)
             implements SchedulerEffect {}
 
     /** Deliver one more token to the client. */

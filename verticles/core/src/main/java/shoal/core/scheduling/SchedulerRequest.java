@@ -19,7 +19,7 @@ import shoal.codec.wire.SamplingState;
  * @param endTokens ids that end the generation; they are not emitted
  * @param maxRecoveries how many failovers the generation survives
  * @param user the fairness key: generations of one user share the capacity that other users leave
- * @param scorePrompt whether {@link SchedulerEffect.PromptRead} carries the log probabilities of the prompt's tokens
+ * @param scorePrompt whether {@link SchedulerEffect.PromptPrefilled} carries the log probabilities of the prompt's tokens
  * @param drafts whether speculative decoding is allowed
  * @param pictures the prompt's images, in order
  */

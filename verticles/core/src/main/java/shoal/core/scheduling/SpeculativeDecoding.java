@@ -173,7 +173,7 @@ final class SpeculativeDecoding {
             ahead.asked = question;
             ahead.askedNanos = nowNanos;
             ahead.lateNanos = nowNanos + (long) (1000 * (PATIENCE * question.expectedMicros() + plainMicros));
-            to.add(new SchedulerEffect.Guess(
+            to.add(new SchedulerEffect.Draft(
                     sequence.id(),
                     question.version(),
                     sequence.tokens(0, sequence.size() + ahead.draft.size()),

@@ -9,10 +9,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 
@@ -21,12 +21,12 @@ import shoal.codec.wire.Provenance;
  * sampling is a pure function of these. So any coordinator can go on with the answer, and the client needs to know nothing.
  *
  * <p>It needs no failure detector. While the answer is silent, it asks its coordinator what that one does. If the reply is late or is
- * not {@link Duty#SERVING}, it asks the others too, and moves to one that does better. A needless move costs only a prefill, since
+ * not {@link CoordinatorState#SERVING}, it asks the others too, and moves to one that does better. A needless move costs only a prefill, since
  * each token is delivered once, by its index.
  *
  * @param <M> a message of the coordinator, which is passed on unread
  */
-public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, AnswerOwner.Effect<M>> {
+public final class AnswerOwner<M> implements StateMachine<AnswerOwner.Input<M>, AnswerOwner.Effect<M>> {
     /** After so much silence the coordinator is asked, and again at this interval. */
     private static final long QUIET_NANOS = Duration.ofMillis(400).toNanos();
 
@@ -66,7 +66,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
         record Broken<M>(int attempt, String why) implements Input<M> {}
 
         /** The answer to {@link Effect.Ask}, with a null duty if the coordinator cannot be reached or has another model. */
-        record Replied<M>(NodeId coordinator, @Nullable Duty duty, String reason) implements Input<M> {}
+        record Replied<M>(NodeId coordinator, @Nullable CoordinatorState duty, String reason) implements Input<M> {}
 
         /** The client is gone. */
         record Cancel<M>() implements Input<M> {}
@@ -81,7 +81,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
         /** Withdraw the attempt. */
         record Stop<M>(int attempt) implements Effect<M> {}
 
-        /** Ask for the coordinator's {@link Duty}. */
+        /** Ask for the coordinator's {@link CoordinatorState}. */
         record Ask<M>(NodeId coordinator) implements Effect<M> {}
 
         /** Look for coordinators. What is found comes as {@link Input.Known}. */
@@ -108,7 +108,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
     private @Nullable NodeId current;
 
     /** What the current coordinator last replied; null if it could not be reached. */
-    private @Nullable Duty duty;
+    private @Nullable CoordinatorState duty;
 
     private int attempt;
     private int moves;
@@ -196,7 +196,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
     }
 
     private void isAlive() {
-        duty = Duty.SERVING;
+        duty = CoordinatorState.SERVING;
         asked.remove(current);
         askAtNanos = nowNanos + QUIET_NANOS;
     }
@@ -248,7 +248,7 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
                     + (successorSays.isEmpty() ? ". Ask again." : ": " + successorSays)));
             return;
         }
-        if (wouldMoveTo(Duty.SERVING)) {
+        if (wouldMoveTo(CoordinatorState.SERVING)) {
             effects.add(new Effect.Discover<>());
             coordinators.forEach(this::ask);
         } else if (current != null) {
@@ -264,15 +264,15 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
     }
 
     /** Whether a coordinator with this duty would do better than the current one. */
-    private boolean wouldMoveTo(Duty offered) {
+    private boolean wouldMoveTo(CoordinatorState offered) {
         Long since = asked.get(current);
         boolean isSilent = current == null || duty == null || since != null && nowNanos - since >= REPLY_NANOS;
-        return isSilent ? offered.takesRequests() : offered == Duty.SERVING && duty != Duty.SERVING;
+        return isSilent ? offered.takesRequests() : offered == CoordinatorState.SERVING && duty != CoordinatorState.SERVING;
     }
 
     private void replied(Input.Replied<M> reply) {
         NodeId from = reply.coordinator();
-        Duty told = reply.duty();
+        CoordinatorState told = reply.duty();
         if (asked.remove(from) == null || !coordinators.contains(from)) {
             return;
         }
@@ -281,14 +281,14 @@ public final class AnswerOwner<M> implements Machine<AnswerOwner.Input<M>, Answe
             if (told != null && told.takesRequests()) {
                 lostSinceNanos = NEVER; // It may prefill a long prompt for minutes before the next token.
             }
-            if (told == Duty.SERVING) {
+            if (told == CoordinatorState.SERVING) {
                 askAtNanos = nowNanos + QUIET_NANOS;
             }
         } else if (told != null && wouldMoveTo(told) && attempt < MAX_ATTEMPTS) {
             start(from);
-        } else if (told == Duty.TAKING_OVER && lostSinceNanos != NEVER) {
+        } else if (told == CoordinatorState.TAKING_OVER && lostSinceNanos != NEVER) {
             lostSinceNanos = nowNanos;
-        } else if (told == Duty.NOT_READY) {
+        } else if (told == CoordinatorState.NOT_READY) {
             successorSays = reply.reason();
         }
     }

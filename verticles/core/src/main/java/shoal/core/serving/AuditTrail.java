@@ -32,7 +32,7 @@ final class AuditTrail {
         /** Tells whether all tokens have passed, so that {@link AuditTrail#isDue} is worth asking. */
         void mayFinish(RequestState row, boolean may);
 
-        void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled);
+        void promptPrefilled(RequestState row, RequestEvent.PromptPrefilled prefilled);
 
         void release(RequestState row, ChosenToken token);
 
@@ -66,7 +66,7 @@ final class AuditTrail {
 
     private final List<Made> made = new ArrayList<>();
     private final Map<Epoch, Testimony> testimonies = new HashMap<>();
-    private RequestEvent.@Nullable PromptRead promptPrefilled;
+    private RequestEvent.@Nullable PromptPrefilled promptPrefilled;
     private boolean hasReleased;
 
     /** How many tokens the client wants, until that many are made; else 0. */
@@ -145,7 +145,7 @@ final class AuditTrail {
         }
     }
 
-    void promptPrefilled(RequestEvent.PromptRead prefilled) {
+    void promptPrefilled(RequestEvent.PromptPrefilled prefilled) {
         promptPrefilled = prefilled;
     }
 

@@ -24,7 +24,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.MalformedException;
 import shoal.codec.base.NodeId;
 import shoal.core.member.ControlPlane;
@@ -36,21 +36,21 @@ import shoal.core.failover.Liveness;
 import shoal.core.placement.Member;
 import shoal.core.placement.PlacementReconciler;
 import shoal.core.placement.Situation;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
-import shoal.core.placement.Way;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
+import shoal.core.placement.PipelineRoute;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.Runner;
 import shoal.codec.wire.ActivationType;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 
 /**
- * All that a coordinator decides for one model. {@link Succession} says whether it leads, {@link PlacementReconciler} which nodes compute, and the
+ * All that a coordinator decides for one model. {@link LeaderElection} says whether it leads, {@link PlacementReconciler} which nodes compute, and the
  * {@link Engine} what becomes of each request. This class joins the three, so that the product and the cluster simulation run the same
  * wiring, and each of them adds only sockets, clocks and disks.
  *
@@ -59,8 +59,8 @@ import shoal.codec.wire.Provenance;
  *
  * <p>A standby has no engine. It copies the leader's {@link Journal}, which tells it where the layers are.
  */
-public final class Coordinator implements Machine<CoordinatorInput, CoordinatorEffect> {
-    /** A leader without a pipeline counts as {@link Duty#TAKING_OVER} for so long after it began, or its nodes last made progress. */
+public final class Coordinator implements StateMachine<CoordinatorInput, CoordinatorEffect> {
+    /** A leader without a pipeline counts as {@link CoordinatorState#TAKING_OVER} for so long after it began, or its nodes last made progress. */
     private static final long TAKE_OVER_NANOS = Duration.ofSeconds(20).toNanos();
 
     /** So long after its last request, a leader watches the nodes that compute no more closely than the others. */
@@ -92,10 +92,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private final Surroundings world;
     private final Journal journal = new Journal();
     private final AdmissionPause pause = new AdmissionPause();
-    private final Succession succession;
+    private final LeaderElection succession;
     private final PlacementReconciler reconciler;
-    private final NestedStateMachine<Succession.Input, Succession.Effect> election;
-    private final NestedStateMachine<UpkeepInput, UpkeepEffect> placement;
+    private final NestedStateMachine<LeaderElection.Input, LeaderElection.Effect> election;
+    private final NestedStateMachine<PlacementInput, PlacementEffect> placement;
     private final List<CoordinatorEffect> effects = new ArrayList<>();
 
     /** All nodes that are there, whomever they back. */
@@ -116,7 +116,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private JournalFrame.@Nullable JournalPlaced inherited;
 
     /** The route that is announced once the engine stands on it. */
-    private UpkeepEffect.@Nullable Use chosen;
+    private PlacementEffect.@Nullable Use chosen;
 
     private Set<NodeId> computing = Set.of();
     private Set<NodeId> replicas = Set.of();
@@ -149,7 +149,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     public Coordinator(Settings settings, Surroundings world) {
         this.settings = settings;
         this.world = world;
-        succession = new Succession(world.self().id());
+        succession = new LeaderElection(world.self().id());
         reconciler = new PlacementReconciler(settings.placement(), this::admittedCount, this::prefillsLongPrompt);
         reconciler.spareReplicas(node -> engine != null && engine.replicas().occupies(node));
         reconciler.preferAlike(world::computeAlike);
@@ -157,19 +157,19 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         placement = new NestedStateMachine<>(reconciler, () -> nowNanos, this::carryOut);
     }
 
-    public Duty duty(long now) {
+    public CoordinatorState duty(long now) {
         if (accepting() != null) {
-            return ready() != null ? Duty.SERVING : Duty.RECOVERING;
+            return ready() != null ? CoordinatorState.SERVING : CoordinatorState.RECOVERING;
         }
         if (succession.leader() != null) {
-            return Duty.STANDING_BY;
+            return CoordinatorState.STANDING_BY;
         }
-        return now < takesOverUntilNanos ? Duty.TAKING_OVER : Duty.NOT_READY;
+        return now < takesOverUntilNanos ? CoordinatorState.TAKING_OVER : CoordinatorState.NOT_READY;
     }
 
     /** What other machines are told of it. */
-    public CoordinatorCard card(NodeId self, String file, ModelFacts facts, long now) {
-        return new CoordinatorCard(self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady());
+    public CoordinatorStatus card(NodeId self, String file, ModelFacts facts, long now) {
+        return new CoordinatorStatus(self, file, facts, duty(now), engine != null, ready() != null ? "" : whyNotReady());
     }
 
     /**
@@ -206,7 +206,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         return pipelineOf(reconciler.accepting());
     }
 
-    private @Nullable Pipeline pipelineOf(@Nullable Way route) {
+    private @Nullable Pipeline pipelineOf(@Nullable PipelineRoute route) {
         return route == null || engine == null || engine.pipeline() == null ? null : pipelines.get(route.epoch());
     }
 
@@ -272,7 +272,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     }
 
     /** For queries. */
-    public Succession succession() {
+    public LeaderElection succession() {
         return succession;
     }
 
@@ -344,7 +344,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         isDrained = pause.holds() && admittedCount() == 0;
         if (isDrained && !wasDrained) {
             // The placement reads the count of answers only at its own inputs, which may be many seconds apart.
-            placement.feed(new UpkeepInput.Tick());
+            placement.feed(new PlacementInput.Tick());
             reviewPause();
         }
     }
@@ -360,7 +360,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                         && (engine == null || word.pipeline() == engine.number() || !engine.owns(word.pipeline()))
                         && pipelines.get(word.epoch()) instanceof Pipeline pipeline
                         && pipeline.runsOn(sender)) {
-                    placement.feed(new UpkeepInput.Computing(word.epoch()));
+                    placement.feed(new PlacementInput.Computing(word.epoch()));
                 }
                 if (engine != null && engine.owns(addressed.engine())) {
                     tellEngine(addressed);
@@ -368,7 +368,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                     if (engine != null
                             && addressed instanceof EngineInput.Joined joined
                             && joined.engine() == engine.number()) {
-                        placement.feed(new UpkeepInput.Offered(joined.epoch(), engine.contextLength()));
+                        placement.feed(new PlacementInput.Offered(joined.epoch(), engine.contextLength()));
                     }
                 } else if (canary != null && addressed.engine() == canary.number()) {
                     canary.feed(addressed);
@@ -382,7 +382,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 endWarmUp();
                 tellEngine(request);
                 remember(request.request().prompt().size());
-                placement.feed(new UpkeepInput.Asked());
+                placement.feed(new PlacementInput.Asked());
             }
             case EngineInput.FollowerCame(NodeId follower)
             when engine == null -> effects.add(new EngineEffect.DropFollower(follower));
@@ -393,8 +393,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 tellEngine(gone);
             }
             case EngineInput other -> tellEngine(other);
-            case CoordinatorInput.Placement(UpkeepInput news) -> place(news);
-            case CoordinatorInput.Election(Succession.Input news) -> elect(news);
+            case CoordinatorInput.Placement(PlacementInput news) -> place(news);
+            case CoordinatorInput.Election(LeaderElection.Input news) -> elect(news);
             case CoordinatorInput.JournalFrame frame -> follow(frame);
         }
         reviewPause();
@@ -404,7 +404,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (engine != null && outgrown > before) {
             remember(2 * engine.neededContext()); // A conversation grows, and each move costs time.
 
-            placement.feed(new UpkeepInput.Outgrown());
+            placement.feed(new PlacementInput.Outgrown());
         }
         if (reconciler.advancedNanos() != advancedNanos) {
             advancedNanos = reconciler.advancedNanos();
@@ -436,9 +436,9 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     private void tick() {
         if (election.deadlineNanos() <= nowNanos) {
-            elect(new Succession.Input.Tick());
+            elect(new LeaderElection.Input.Tick());
         }
-        placement.tickIfDue(new UpkeepInput.Tick());
+        placement.tickIfDue(new PlacementInput.Tick());
         if (requests != null) {
             requests.tickIfDue(new EngineInput.Tick());
         }
@@ -455,14 +455,14 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
 
     // ------------------------------------------------------------------------------------------- leadership
 
-    private void elect(Succession.Input news) {
+    private void elect(LeaderElection.Input news) {
         election.feed(news);
         if (followed != null && !followed.equals(succession.leader())) {
             effects.add(new CoordinatorEffect.Unfollow(followed));
             followed = null;
             takesOverUntilNanos = nowNanos + TAKE_OVER_NANOS;
         }
-        if (news instanceof Succession.Input.Reported(NodeId node, LivenessFrame.Lease _)) {
+        if (news instanceof LeaderElection.Input.Reported(NodeId node, LivenessFrame.Lease _)) {
             review(node);
         }
         if (!places && succession.isConfirmed(nowNanos)) {
@@ -471,10 +471,10 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         watch();
     }
 
-    private void carryOut(Succession.Effect effect) {
+    private void carryOut(LeaderElection.Effect effect) {
         switch (effect) {
-            case Succession.Effect.Look() -> effects.add(new CoordinatorEffect.Look());
-            case Succession.Effect.Follow(NodeId leader) -> {
+            case LeaderElection.Effect.Look() -> effects.add(new CoordinatorEffect.Look());
+            case LeaderElection.Effect.Follow(NodeId leader) -> {
                 if (followed != null && !followed.equals(leader)) {
                     effects.add(new CoordinatorEffect.Unfollow(followed));
                 }
@@ -483,12 +483,12 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 journal.clear();
                 effects.add(new CoordinatorEffect.Follow(leader));
             }
-            case Succession.Effect.Work(int term) -> {
+            case LeaderElection.Effect.Work(int term) -> {
                 if (engine == null) {
                     lead(term);
                 }
             }
-            case Succession.Effect.Rest() -> stepDown();
+            case LeaderElection.Effect.Rest() -> stepDown();
         }
     }
 
@@ -510,11 +510,11 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         places = true;
         List.copyOf(nodes.keySet()).forEach(this::review);
         if (inherited != null) {
-            placement.feed(new UpkeepInput.Inherit(
+            placement.feed(new PlacementInput.Inherit(
                     inherited.stages().stream().map(StageEntry::layers).toList(),
                     inherited.stages().stream().map(StageEntry::node).toList()));
         }
-        placement.feed(new UpkeepInput.Work());
+        placement.feed(new PlacementInput.Work());
     }
 
     private void stepDown() {
@@ -526,8 +526,8 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         places = false;
         knowsRivals = true;
         takesOverUntilNanos = nowNanos + TAKE_OVER_NANOS;
-        placement.feed(new UpkeepInput.Rest());
-        usable.forEach(node -> placement.feed(new UpkeepInput.Silent(node)));
+        placement.feed(new PlacementInput.Rest());
+        usable.forEach(node -> placement.feed(new PlacementInput.Silent(node)));
         usable.clear();
         effects.add(new CoordinatorEffect.SteppedDown());
     }
@@ -537,9 +537,9 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (heard.frame() instanceof JournalFrame.JournalOpened(int term)) {
             // Between leaders that are backed, the nodes decide.
             if (!succession.isBacked()) {
-                elect(new Succession.Input.Works(from, term));
+                elect(new LeaderElection.Input.Works(from, term));
             } else {
-                elect(new Succession.Input.Rival(from, ready() != null));
+                elect(new LeaderElection.Input.Rival(from, ready() != null));
             }
             if (!from.equals(followed)) {
                 effects.add(new CoordinatorEffect.Unfollow(from));
@@ -556,7 +556,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         }
     }
 
-    /** How the nodes are watched that no {@link UpkeepEffect.Watch} names. */
+    /** How the nodes are watched that no {@link PlacementEffect.Watch} names. */
     public Liveness.Bounds idleBounds() {
         return idleBounds;
     }
@@ -591,7 +591,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         if (!now.equals(watched) || !bounds.equals(idleBounds)) {
             watched = now;
             idleBounds = bounds;
-            effects.add(new CoordinatorEffect.Placement(new UpkeepEffect.Watch(now)));
+            effects.add(new CoordinatorEffect.Placement(new PlacementEffect.Watch(now)));
         }
     }
 
@@ -626,7 +626,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                 tellEngine(new EngineInput.Tick());
             }
             if (!reconciler.evicting().stream().allMatch(leading.replicas()::occupies)) {
-                placement.feed(new UpkeepInput.Tick());
+                placement.feed(new PlacementInput.Tick());
             }
         }
     }
@@ -654,37 +654,37 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                         .collect(Collectors.toSet()));
     }
 
-    private void place(UpkeepInput news) {
+    private void place(PlacementInput news) {
         switch (news) {
-            case UpkeepInput.Came(Member node) -> {
+            case PlacementInput.Came(Member node) -> {
                 nodes.put(node.id(), node);
                 meetsUntilNanos = nowNanos + TAKE_OVER_NANOS;
                 leaving.remove(node.id());
                 usable.remove(node.id());
-                elect(new Succession.Input.Found(node.id()));
+                elect(new LeaderElection.Input.Found(node.id()));
                 review(node.id());
             }
-            case UpkeepInput.Described(Member node) -> {
+            case PlacementInput.Described(Member node) -> {
                 nodes.replace(node.id(), node);
                 placement.feed(news);
             }
-            case UpkeepInput.WantsToLeave(NodeId node) -> {
+            case PlacementInput.WantsToLeave(NodeId node) -> {
                 leaving.add(node);
                 placement.feed(news);
             }
-            case UpkeepInput.Silent(NodeId node) -> {
+            case PlacementInput.Silent(NodeId node) -> {
                 nodes.remove(node);
                 placement.feed(news);
             }
-            case UpkeepInput.Went(NodeId node, String _) -> {
+            case PlacementInput.Went(NodeId node, String _) -> {
                 nodes.remove(node);
                 leaving.remove(node);
                 usable.remove(node);
                 placement.feed(news);
                 tellEngine(new EngineInput.Went(node));
-                elect(new Succession.Input.Lost(node));
+                elect(new LeaderElection.Input.Lost(node));
             }
-            case UpkeepInput.Room _
+            case PlacementInput.Room _
             when engine != null -> {
                 engine.replicas().roomChanged();
                 placement.feed(news);
@@ -696,19 +696,19 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
     private void review(NodeId node) {
         Member known = nodes.get(node);
         if (places && known != null && succession.mayUse(node) && usable.add(node)) {
-            placement.feed(new UpkeepInput.Came(known));
+            placement.feed(new PlacementInput.Came(known));
             if (leaving.contains(node)) {
-                placement.feed(new UpkeepInput.WantsToLeave(node));
+                placement.feed(new PlacementInput.WantsToLeave(node));
             }
         } else if (!succession.mayUse(node) && usable.remove(node)) {
-            placement.feed(new UpkeepInput.Went(node, "it backs another coordinator"));
+            placement.feed(new PlacementInput.Went(node, "it backs another coordinator"));
             tellEngine(new EngineInput.Went(node));
         }
     }
 
-    private void carryOut(UpkeepEffect effect) {
+    private void carryOut(PlacementEffect effect) {
         switch (effect) {
-            case UpkeepEffect.Try(Way route, Duration patience) ->
+            case PlacementEffect.Try(PipelineRoute route, Duration patience) ->
                 withPipeline(route, pipeline -> {
                     closeTrial();
                     var begun = new PipelineCanary(
@@ -724,21 +724,21 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
                     canary = begun;
                     begun.begin();
                 });
-            case UpkeepEffect.TryWithAnswers(Way route) ->
+            case PlacementEffect.TryWithAnswers(PipelineRoute route) ->
                 withPipeline(route, pipeline -> tellEngine(new EngineInput.Move(pipeline, false)));
-            case UpkeepEffect.Use use -> use(use);
-            case UpkeepEffect.Suspend(Way route, String why) -> {
+            case PlacementEffect.Use use -> use(use);
+            case PlacementEffect.Suspend(PipelineRoute route, String why) -> {
                 endWarmUp();
                 if (engine != null && engine.isAt(route.epoch())) {
                     tellEngine(new EngineInput.Suspend(why));
                 }
             }
-            case UpkeepEffect.Watch(Set<NodeId> close) -> {
+            case PlacementEffect.Watch(Set<NodeId> close) -> {
                 computing = close;
                 busyNanos = nowNanos;
                 watch();
             }
-            case UpkeepEffect.Waiting(String reason) -> {
+            case PlacementEffect.Waiting(String reason) -> {
                 waitingReason = reason;
                 effects.add(new CoordinatorEffect.Placement(effect));
             }
@@ -746,13 +746,13 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         }
     }
 
-    private void withPipeline(Way route, Consumer<Pipeline> action) {
+    private void withPipeline(PipelineRoute route, Consumer<Pipeline> action) {
         Pipeline pipeline = world.pipeline(route);
         if (pipeline == null) {
-            placement.feed(new UpkeepInput.NotPassed(route.epoch(), "a machine that was given layers is gone."));
+            placement.feed(new PlacementInput.NotPassed(route.epoch(), "a machine that was given layers is gone."));
             return;
         }
-        Way taken = reconciler.accepting();
+        PipelineRoute taken = reconciler.accepting();
         pipelines.keySet().removeIf(epoch -> taken == null || !epoch.equals(taken.epoch()));
         pipelines.put(route.epoch(), pipeline);
         action.accept(pipeline);
@@ -773,7 +773,7 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         }
     }
 
-    private void use(UpkeepEffect.Use use) {
+    private void use(PlacementEffect.Use use) {
         warms = canary != null && canary.warmsUp(use.way().epoch());
         isWarm = true;
         if (!warms) {
@@ -800,13 +800,13 @@ public final class Coordinator implements Machine<CoordinatorInput, CoordinatorE
         switch (effect) {
             case EngineEffect.Proven(Epoch epoch) -> {
                 announce(epoch);
-                placement.feed(new UpkeepInput.Passed(epoch));
+                placement.feed(new PlacementInput.Passed(epoch));
             }
             case EngineEffect.Trouble(Epoch epoch, String why) -> {
                 effects.add(new EngineEffect.Note(true, settings.engine().name() + ": " + why));
-                placement.feed(new UpkeepInput.Faulty(epoch));
+                placement.feed(new PlacementInput.Faulty(epoch));
             }
-            case EngineEffect.Outranked(int term) -> elect(new Succession.Input.Outranked(term));
+            case EngineEffect.Outranked(int term) -> elect(new LeaderElection.Input.Outranked(term));
             default -> effects.add(effect);
         }
     }

@@ -2,7 +2,7 @@ package shoal.core.serving;
 
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.UpkeepEffect;
+import shoal.core.placement.PlacementEffect;
 import shoal.codec.wire.Provenance;
 
 /** An action for the driver of a {@link Coordinator}. */
@@ -17,7 +17,7 @@ public sealed interface CoordinatorEffect
                 CoordinatorEffect.SteppedDown,
                 CoordinatorEffect.Ready {
     /** Plans, loads and heartbeats. The coordinator carries out the effects of {@link PlacementReconciler} that concern pipelines itself. */
-    record Placement(UpkeepEffect effect) implements CoordinatorEffect {}
+    record Placement(PlacementEffect effect) implements CoordinatorEffect {}
 
     /** Ask each of the model's other coordinators for its journal, unless that stream is open. */
     record Look() implements CoordinatorEffect {}
@@ -38,5 +38,5 @@ public sealed interface CoordinatorEffect
     record SteppedDown() implements CoordinatorEffect {}
 
     /** Requests take this route from now on. */
-    record Ready(UpkeepEffect.Use use) implements CoordinatorEffect {}
+    record Ready(PlacementEffect.Use use) implements CoordinatorEffect {}
 }

@@ -1,18 +1,18 @@
 package shoal.core.serving;
 
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepInput;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementInput;
 import shoal.codec.wire.Frame;
 
 /** What can happen to a {@link Coordinator}. */
 public sealed interface CoordinatorInput
         permits EngineInput, CoordinatorInput.Placement, CoordinatorInput.Election, CoordinatorInput.JournalFrame {
     /** News of nodes, and answers to {@link CoordinatorEffect.Placement}. */
-    record Placement(UpkeepInput input) implements CoordinatorInput {}
+    record Placement(PlacementInput input) implements CoordinatorInput {}
 
     /** News of leases and of other coordinators. */
-    record Election(Succession.Input input) implements CoordinatorInput {}
+    record Election(LeaderElection.Input input) implements CoordinatorInput {}
 
     /** Another coordinator has answered {@link CoordinatorEffect.Look} with a frame of its journal. */
     record JournalFrame(NodeId from, Frame frame) implements CoordinatorInput {}

@@ -32,7 +32,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.core.audit.Receipt;
 import shoal.codec.base.Epoch;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.core.models.PromptProgress;
 import shoal.core.scheduling.EmbeddingQueue;
@@ -66,7 +66,7 @@ import shoal.codec.wire.SamplingState;
  *
  * <p>An engine has no thread and no socket, so a coordinator makes a second one to try a pipeline while the first serves.
  */
-public final class Engine implements Machine<EngineInput, EngineEffect> {
+public final class Engine implements StateMachine<EngineInput, EngineEffect> {
     /** Layers do not move for speed alone while a prompt of this length is prefilled. */
     private static final int LONG_PROMPT = 1024;
 
@@ -374,7 +374,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
             }
             case EngineInput.Spares(var spares) -> {
                 if (!settings.auditing().all()
-                        || RequestFeature.combine(RequestFeature.AUDITS, RequestFeature.KV_REPLICAS)) {
+                        || RequestFeature.combine(RequestFeature.AUDITS, RequestFeature.KV_BACKUPS)) {
                     stages.replicateTo(spares);
                 }
             }
@@ -456,7 +456,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
     }
 
     private Set<RequestFeature> wanted(Request request) {
-        var wanted = EnumSet.of(RequestFeature.DISK_PREFIXES, RequestFeature.KV_REPLICAS);
+        var wanted = EnumSet.of(RequestFeature.DISK_PREFIXES, RequestFeature.KV_BACKUPS);
         wanted.addAll(request.features());
         if (!request.images().isEmpty()) {
             wanted.add(RequestFeature.IMAGES);
@@ -565,7 +565,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
 
     private final class Computed implements ModelReplica.Requests {
         @Override
-        public void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled) {
+        public void promptPrefilled(RequestState row, RequestEvent.PromptPrefilled prefilled) {
             if (row.audit == null) {
                 tell(row.id(), prefilled);
             } else {
@@ -670,7 +670,7 @@ public final class Engine implements Machine<EngineInput, EngineEffect> {
         }
 
         @Override
-        public void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled) {
+        public void promptPrefilled(RequestState row, RequestEvent.PromptPrefilled prefilled) {
             tell(row.id(), prefilled);
         }
 

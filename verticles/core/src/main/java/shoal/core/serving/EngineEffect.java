@@ -36,7 +36,7 @@ public sealed interface EngineEffect extends CoordinatorEffect {
      * @param promptSize where the text that a grammar reads begins
      * @param running the sessions that may ask again
      */
-    record Draft(long engine, SchedulerEffect.Guess wish, int promptSize, Set<Long> running, String scope)
+    record Draft(long engine, SchedulerEffect.Draft wish, int promptSize, Set<Long> running, String scope)
             implements EngineEffect {}
 
     /** A stage that pages its experts has reported. */

@@ -9,12 +9,12 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.failover.Succession;
+import shoal.core.failover.LeaderElection;
 
 /**
  * A node's memory of the coordinator that it backs, for each model. It stays with one leader as long as it hears from it, as in Raft's
  * leader stickiness (Ongaro, "Consensus: Bridging Theory and Practice", 2014, section 4.2.3). It decides nothing else: coordinators read
- * the leases of all nodes, and {@link Succession} draws the conclusions.
+ * the leases of all nodes, and {@link LeaderElection} draws the conclusions.
  */
 public final class Leases {
     private static final int MAX_MODELS = 1024;
@@ -63,6 +63,6 @@ public final class Leases {
         NodeId holder = held.holder;
         return holder == null
                 || nowNanos - held.heardNanos
-                        >= Succession.lease(holder.equals(claim.dead())).toNanos();
+                        >= LeaderElection.lease(holder.equals(claim.dead())).toNanos();
     }
 }

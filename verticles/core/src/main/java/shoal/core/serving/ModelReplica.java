@@ -34,7 +34,7 @@ import shoal.codec.command.Result;
 import shoal.core.models.PromptProgress;
 import shoal.core.scheduling.Drafting;
 import shoal.core.scheduling.EmbeddingQueue;
-import shoal.core.placement.Pace;
+import shoal.core.placement.StragglerDetector;
 import shoal.core.scheduling.Scheduler;
 import shoal.core.serving.RequestState.Status;
 import shoal.codec.wire.BatchHead;
@@ -58,7 +58,7 @@ final class ModelReplica {
 
     /** The engine, in which the requests live. */
     interface Requests {
-        void promptPrefilled(RequestState row, RequestEvent.PromptRead prefilled);
+        void promptPrefilled(RequestState row, RequestEvent.PromptPrefilled prefilled);
 
         void sampled(RequestState row, ChosenToken token);
 
@@ -100,7 +100,7 @@ final class ModelReplica {
     private final NestedStateMachine<SchedulerInput, SchedulerEffect> scheduling;
     private final SequencedMap<Long, RequestState> bySession = new LinkedHashMap<>();
     private Provenance memory = Provenance.NONE;
-    private Pace pace = new Pace();
+    private StragglerDetector pace = new StragglerDetector();
     private boolean tried;
     /** Whether inexact helpers may have computed some of what the stages hold. */
     private boolean wasHelped;
@@ -214,7 +214,7 @@ final class ModelReplica {
         row.status = Status.QUEUED;
         bySession.put(row.session, row);
         context.tell(row, new RequestEvent.Queued(row.session));
-        boolean transcribed = !row.has(RequestFeature.KV_REPLICAS);
+        boolean transcribed = !row.has(RequestFeature.KV_BACKUPS);
         feed(
                 mayWaitForRoom
                         ? new SchedulerInput.TakeOver(sequence, transcribed)
@@ -315,7 +315,7 @@ final class ModelReplica {
     void move(Pipeline to, boolean isTried) {
         suspend("the layers move to other nodes");
         tried = isTried;
-        pace = new Pace();
+        pace = new StragglerDetector();
         pagesExperts = false; // Stages report anew when they join.
         joinsUntilNanos = context.nowNanos() + JOINING.toNanos();
         stages.move(to);
@@ -461,7 +461,7 @@ final class ModelReplica {
             case SchedulerEffect.SendAgain(BatchFrame.Replay replay) ->
                 stages.send(replay.head().stage(), replay);
             case SchedulerEffect.Release(BatchFrame.Release release) -> stages.sendToAll(release);
-            case SchedulerEffect.Guess wish ->
+            case SchedulerEffect.Draft wish ->
                 with(
                         wish.session(),
                         row -> context.out()
@@ -471,11 +471,11 @@ final class ModelReplica {
                                         row.request.prompt().size(),
                                         set.runningSessions(),
                                         Users.scope(row.request.user()))));
-            case SchedulerEffect.PromptRead(long session, int cached, var scores) ->
+            case SchedulerEffect.PromptPrefilled(long session, int cached, var scores) ->
                 with(
                         session,
                         row -> requests.promptPrefilled(
-                                row, new RequestEvent.PromptRead(Math.min(cached, row.mostCached), scores)));
+                                row, new RequestEvent.PromptPrefilled(Math.min(cached, row.mostCached), scores)));
             case SchedulerEffect.Emit emit ->
                 with(
                         emit.session(),

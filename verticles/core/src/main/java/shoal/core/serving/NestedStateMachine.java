@@ -3,17 +3,17 @@ package shoal.core.serving;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /** A state machine within another. Inputs that its own effects cause wait for their turn, so it is never entered twice. */
 final class NestedStateMachine<I, O> {
-    private final Machine<I, O> machine;
+    private final StateMachine<I, O> machine;
     private final LongSupplier clock;
     private final Consumer<O> effects;
     private final ArrayDeque<I> waiting = new ArrayDeque<>();
     private boolean busy;
 
-    NestedStateMachine(Machine<I, O> machine, LongSupplier clock, Consumer<O> effects) {
+    NestedStateMachine(StateMachine<I, O> machine, LongSupplier clock, Consumer<O> effects) {
         this.machine = machine;
         this.clock = clock;
         this.effects = effects;

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
 import shoal.core.failover.Journal;
-import shoal.core.placement.UpkeepInput;
+import shoal.core.placement.PlacementInput;
 import shoal.core.placement.WarmUpBudget;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Sampling;
@@ -35,7 +35,7 @@ final class PipelineCanary {
     private final Surroundings world;
     private final LongSupplier clock;
     private final Consumer<? super EngineEffect> out;
-    private final Consumer<UpkeepInput> result;
+    private final Consumer<PlacementInput> result;
     private final Engine engine;
     private final NestedStateMachine<EngineInput, EngineEffect> nested;
     private final List<Integer> canary;
@@ -57,7 +57,7 @@ final class PipelineCanary {
             IntSupplier term,
             LongSupplier clock,
             Consumer<? super EngineEffect> out,
-            Consumer<UpkeepInput> result) {
+            Consumer<PlacementInput> result) {
         this.pipeline = pipeline;
         this.patience = patience;
         this.warmUp = warmUp;
@@ -157,7 +157,7 @@ final class PipelineCanary {
             warmUp(warmUp);
         }
         if (isCanary) {
-            result.accept(new UpkeepInput.Passed(pipeline.epoch()));
+            result.accept(new PlacementInput.Passed(pipeline.epoch()));
         }
     }
 
@@ -176,7 +176,7 @@ final class PipelineCanary {
         if (!over) {
             close();
             if (budget == null) {
-                result.accept(new UpkeepInput.NotPassed(pipeline.epoch(), why));
+                result.accept(new PlacementInput.NotPassed(pipeline.epoch(), why));
             }
         }
     }

@@ -29,7 +29,7 @@ import shoal.core.placement.NodeSpeeds;
 import shoal.core.placement.PipelineSpeed;
 import shoal.core.scheduling.QueueLimits;
 import shoal.core.scheduling.SchedulerCounters;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.prefix.PageHashes;
 
 /**
@@ -361,7 +361,7 @@ final class ReplicaSet {
         var taken = new HashSet<NodeId>();
         all.forEach(each -> taken.addAll(each.stages.pipeline().nodes()));
         int possible = all.size();
-        for (Way way : pipelines(holders, node -> !taken.contains(node) && !barred.containsKey(node))) {
+        for (PipelineRoute way : pipelines(holders, node -> !taken.contains(node) && !barred.containsKey(node))) {
             if (context.world().pipeline(way) instanceof Pipeline pipeline) {
                 possible++;
                 if (all.size() < wanted) {
@@ -383,7 +383,7 @@ final class ReplicaSet {
     }
 
     /** The replicas that the free ones among these nodes could run. */
-    List<Way> pipelines(LayerHolders holders, Predicate<NodeId> isFree) {
+    List<PipelineRoute> pipelines(LayerHolders holders, Predicate<NodeId> isFree) {
         NodeSpeeds speeds = context.speeds();
         return plan.layout()
                 .pipelines(

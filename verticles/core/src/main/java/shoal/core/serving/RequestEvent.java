@@ -24,8 +24,8 @@ public sealed interface RequestEvent {
     /** Its first micro-batch is sent. */
     record Started() implements RequestEvent {}
 
-    /** As {@link SchedulerEffect.PromptRead}. */
-    record PromptRead(int cached, List<SessionToken> scores) implements RequestEvent {}
+    /** As {@link SchedulerEffect.PromptPrefilled}. */
+    record PromptPrefilled(int cached, List<SessionToken> scores) implements RequestEvent {}
 
     /**
      * The client may have this token: it is sampled, audited and journalled as far as the request needs that.

@@ -22,7 +22,7 @@ public enum RequestFeature {
     /** Its prompt may come from a kept prefix, but none of it is written to a disk. */
     UNSTORED,
     DISK_PREFIXES,
-    KV_REPLICAS,
+    KV_BACKUPS,
     DRAFTS,
     /** Tensor-parallel workers with a reduction order of their own. */
     INEXACT_HELPERS;
@@ -40,8 +40,8 @@ public enum RequestFeature {
             // The journal holds no further end tokens, and not the order in which choices interleave.
             case STOP_TOKENS, SEVERAL_CHOICES -> other == RESUMABLE;
             // A stage can vouch only for rows that it has computed, in an order that an auditor can repeat.
-            case AUDITS -> other == DISK_PREFIXES || other == KV_REPLICAS || other == INEXACT_HELPERS;
-            case RECEIPT, RESUMABLE, UNSTORED, DISK_PREFIXES, KV_REPLICAS, DRAFTS, INEXACT_HELPERS -> false;
+            case AUDITS -> other == DISK_PREFIXES || other == KV_BACKUPS || other == INEXACT_HELPERS;
+            case RECEIPT, RESUMABLE, UNSTORED, DISK_PREFIXES, KV_BACKUPS, DRAFTS, INEXACT_HELPERS -> false;
         };
     }
 

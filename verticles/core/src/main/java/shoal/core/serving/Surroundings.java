@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.core.draft.Proposal;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.codec.wire.ActivationType;
 
 /** What a coordinator's machines look up in the process around them. No method blocks or changes anything but {@link #nextId}. */
@@ -26,7 +26,7 @@ public interface Surroundings {
     boolean mayHaveInexactHelpers(Set<NodeId> nodes);
 
     /** Null if one of the route's nodes is gone. */
-    @Nullable Pipeline pipeline(Way route);
+    @Nullable Pipeline pipeline(PipelineRoute route);
 
     /** How rows are to travel to the stage that begins with this layer. */
     ActivationType activations(int layer);

@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.metainfo.Pieces;
 import shoal.core.swarm.Precedence.Pace;
 
@@ -31,7 +31,7 @@ import shoal.core.swarm.Precedence.Pace;
  *
  * <p>A download that is not urgent yields to other work, as its {@link Precedence} says.
  */
-public final class Download implements Machine<Download.Input, Download.Effect> {
+public final class Download implements StateMachine<Download.Input, Download.Effect> {
     private static final int MAX_REQUEST_BLOCKS = PieceFrame.RequestPiece.MAX_BLOCKS;
 
     /**
@@ -153,7 +153,7 @@ public final class Download implements Machine<Download.Input, Download.Effect> 
         record PeerHas(PeerKey peer, int firstPiece, int pieceCount) implements Input {}
 
         /**
-         * A source has given these pieces to another peer, and redirects requests there ({@link FirstCopies}). From now
+         * A source has given these pieces to another peer, and redirects requests there ({@link SuperSeeding}). From now
          * on it is asked only for pieces that other peers lack.
          */
         record PeerPlaced(PeerKey peer, int firstPiece, int pieceCount) implements Input {}

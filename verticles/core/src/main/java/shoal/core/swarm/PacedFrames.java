@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.metainfo.Pieces;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.FrameEncoder;
@@ -15,7 +15,7 @@ import shoal.codec.wire.FrameEncoder;
  * Sends frames in slices, spaced by a {@link RequestPacer}, so that a frame of megabytes forms no queue on the way. The receiver confirms each
  * slice.
  */
-public final class PacedFrames implements Machine<PacedFrames.Input, PacedFrames.Effect> {
+public final class PacedFrames implements StateMachine<PacedFrames.Input, PacedFrames.Effect> {
     public sealed interface Input {
         /** Its bulk buffer must stay as it is until {@link Effect.Arrived}. */
         record Queue(Frame frame) implements Input {}

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Decides which request is answered next. Each requester gets the same share of bytes, however many it requests
@@ -21,7 +21,7 @@ import shoal.codec.base.Machine;
  * none. An idle requester loses its slot. When others wait, the oldest holder yields to the longest waiter. There is no
  * tit-for-tat, so every slot acts like BitTorrent's optimistic unchoke.
  */
-public final class UploadScheduler implements Machine<UploadScheduler.Input, UploadScheduler.Effect> {
+public final class UploadScheduler implements StateMachine<UploadScheduler.Input, UploadScheduler.Effect> {
     private static final long SENDING_NANOS = 500_000_000L;
     private static final long DRAIN_NANOS = 50_000_000L;
     private static final long FIRST_SENDING_BYTES = 8L << 20;

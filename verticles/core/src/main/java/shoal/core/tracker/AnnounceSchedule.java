@@ -5,13 +5,13 @@ import java.util.List;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Backoff;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * When one torrent is announced to one tracker, and with which event. An event is repeated until the tracker has taken
  * it. The first tick starts it, and each {@link Send} must be followed by {@link Accepted} or {@link Failed}.
  */
-public final class AnnounceSchedule implements Machine<AnnounceSchedule.Input, AnnounceSchedule.Effect> {
+public final class AnnounceSchedule implements StateMachine<AnnounceSchedule.Input, AnnounceSchedule.Effect> {
     private static final long SECOND = 1_000_000_000L;
     private static final long USUAL_INTERVAL_SECONDS = 1_800;
     private static final long USUAL_MIN_INTERVAL_SECONDS = 30;

@@ -6,7 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import shoal.codec.base.Backoff;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Decides when to connect to one WebSocket tracker, and when to announce each torrent there. The socket is open while there is a
@@ -14,7 +14,7 @@ import shoal.codec.base.Machine;
  *
  * @param <T> a torrent
  */
-public final class SocketAnnouncer<T> implements Machine<SocketAnnouncer.Input<T>, SocketAnnouncer.Effect<T>> {
+public final class SocketAnnouncer<T> implements StateMachine<SocketAnnouncer.Input<T>, SocketAnnouncer.Effect<T>> {
     static final long SPACING = Duration.ofMillis(25).toNanos();
     static final int BURST = 200;
     static final long LONGEST_PAUSE = Duration.ofSeconds(60).toNanos();

@@ -11,7 +11,7 @@ import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash160;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.PeerAddress;
 import shoal.codec.base.Quota;
 
@@ -20,7 +20,7 @@ import shoal.codec.base.Quota;
  * are known by address and port and expire, and those on WebSockets, which are known by peer id and last as long as
  * their socket.
  */
-public final class Tracker implements Machine<Tracker.Input, Tracker.Effect> {
+public final class Tracker implements StateMachine<Tracker.Input, Tracker.Effect> {
     public static final int MAX_PEERS_TOLD = 200;
     public static final int MAX_SCRAPED = 128;
 

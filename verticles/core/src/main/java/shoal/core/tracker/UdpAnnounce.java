@@ -7,14 +7,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import shoal.codec.base.ByteWriter;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.PeerAddress;
 
 /**
  * One announce to a UDP tracker (BEP 15), with the path and query of its address (BEP 41). It starts with the first
  * tick. It gives up much sooner than the BEP's hour, since {@link AnnounceSchedule} tries again.
  */
-public final class UdpAnnounce implements Machine<UdpAnnounce.Input, UdpAnnounce.Effect> {
+public final class UdpAnnounce implements StateMachine<UdpAnnounce.Input, UdpAnnounce.Effect> {
     private static final long PROTOCOL_ID = 0x41727101980L;
     private static final int CONNECT = 0;
     private static final int ANNOUNCE = 1;

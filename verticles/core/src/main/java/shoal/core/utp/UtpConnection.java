@@ -5,13 +5,13 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * One uTP connection (BEP 29). It sends only on a tick, and wants one at once whenever there is something to send; so a driver that ticks
  * after a batch of datagrams or writes gets one ack and full packets. Unlike other machines it holds the bytes, since it must repeat them.
  */
-public final class UtpConnection implements Machine<UtpConnection.Input, UtpConnection.Effect> {
+public final class UtpConnection implements StateMachine<UtpConnection.Input, UtpConnection.Effect> {
     private static final long SECOND = 1_000_000_000L;
     private static final long CONNECT_NANOS = 6 * SECOND;
     private static final long UNANSWERED_NANOS = 30 * SECOND;

@@ -5,14 +5,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 
 /**
  * Decides which sleeping nodes are woken for waiting requests, and for how long. A loss alone wakes no node, or no
  * machine could ever sleep. The nodes that computed last are woken first, and the others only if that does not help.
  */
-public final class Waking implements Machine<Waking.Input, Waking.Effect> {
+public final class Waking implements StateMachine<Waking.Input, Waking.Effect> {
     /** A magic packet may be lost, or come while the machine is still falling asleep. */
     static final Duration REPEAT = Duration.ofSeconds(2);
 

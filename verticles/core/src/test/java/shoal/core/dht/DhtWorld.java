@@ -14,7 +14,7 @@ import java.util.function.Predicate;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.SimNetwork;
@@ -67,7 +67,7 @@ final class DhtWorld {
                     },
                     authentic);
             machine = simulation.drive(
-                    new Machine<Dht.Input, Dht.Effect>() {
+                    new StateMachine<Dht.Input, Dht.Effect>() {
                         @Override
                         public List<Dht.Effect> handle(Dht.Input input, long nowNanos) {
                             return asleep ? List.of() : dht.handle(input, nowNanos - sleptNanos);

@@ -1,7 +1,7 @@
 package shoal.core.group;
 
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.Serves;
 
@@ -37,7 +37,7 @@ class GroupExperienceTest {
             Stream.of(LEADER, ONE, TWO)
                     .map(id -> new Contact(id, List.of(new Endpoint("127.0.0.1", 1))))
                     .toList(),
-            new Deal(List.of(new Deal.Share(256, 300), new Deal.Share(256, 300))),
+            new RowShares(List.of(new RowShares.Share(256, 300), new RowShares.Share(256, 300))),
             false);
 
     private final GroupExperience experience = new GroupExperience();
@@ -86,7 +86,7 @@ class GroupExperienceTest {
     private void gains(int mean, int leadersShare, double helped) {
         for (long tokens = 0; tokens <= 100L * LAGGING_REPORTS; tokens += 100) {
             int percent = mean == 0 ? 0 : mean + (tokens % 200 == 0 ? 3 : -3);
-            int quarter = (Deal.WHOLE - leadersShare) / 4;
+            int quarter = (RowShares.WHOLE - leadersShare) / 4;
             long theirs = (long) (helped * tokens);
             var figures = new GroupFigures(
                     List.of(leadersShare, 3 * quarter, quarter), List.of(tokens, theirs, theirs), 1, 1, 11, percent);

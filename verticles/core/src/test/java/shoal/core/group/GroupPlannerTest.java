@@ -1,6 +1,6 @@
 package shoal.core.group;
 
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.Serves;
 
@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.group.GroupQuestion.Host;
 import shoal.core.group.GroupQuestion.Node;
 import shoal.core.placement.Privacy;
@@ -110,15 +110,15 @@ class GroupPlannerTest {
         return swarm.stage(A, layers(27)).stage(B, layers(27)).stage(C, layers(26));
     }
 
-    private static double share(Crew crew, NodeId node) {
-        return (double) Division.asPlanned(crew.deal()).share(crew.members().indexOf(node)) / Deal.WHOLE;
+    private static double share(StageGroup crew, NodeId node) {
+        return (double) Division.asPlanned(crew.deal()).share(crew.members().indexOf(node)) / RowShares.WHOLE;
     }
 
     @Test
     void fourFullDesktopsAllHelpEachOtherAndAreThreeTimesAsFast() {
         Swarm swarm = fourDesktops();
         GroupPlan plan = swarm.plan();
-        for (Crew crew : plan.crews()) {
+        for (StageGroup crew : plan.crews()) {
             assertEquals(Set.of(A, B, C, D), Set.copyOf(crew.members()));
             crew.members().forEach(member -> assertEquals(0.25, share(crew, member), 0.01));
             crew.deal().shares().forEach(share -> assertTrue(share.held() > share.planned()));
@@ -132,7 +132,7 @@ class GroupPlannerTest {
         Swarm swarm = fourDesktops();
         swarm.bitsPerSecond = 1e9;
         GroupPlan plan = swarm.plan();
-        for (Crew crew : plan.crews()) {
+        for (StageGroup crew : plan.crews()) {
             assertEquals(List.of(D), crew.members().subList(1, crew.members().size()));
             assertEquals(Serves.ANSWERS, crew.serves());
         }
@@ -164,14 +164,14 @@ class GroupPlannerTest {
         Swarm swarm = pair().node(A, 25, 16).node(B, 25, 16);
         swarm.bitsPerSecond = 1e6 * megabits;
         swarm.distance.put(B, 1000L * delayMicros);
-        Crew crew = swarm.plan().crews().getFirst();
+        StageGroup crew = swarm.plan().crews().getFirst();
         assertEquals(expected, crew.isGroup() ? crew.serves() : null);
     }
 
     @Test
     void aRunningGroupGivesPromptsUpAndTakesThemBackWithItsLink() {
         Swarm swarm = pair();
-        List<Crew> running = swarm.plan().crews();
+        List<StageGroup> running = swarm.plan().crews();
         swarm.bitsPerSecond = 2e8;
         running = GroupPlanner.plan(swarm.question(), running).crews();
         assertEquals(Serves.ANSWERS, running.getFirst().serves());
@@ -185,7 +185,7 @@ class GroupPlannerTest {
     void nodesThatReadPromptsSlowlyShareThemOverASlowerLink() {
         Swarm swarm = pair();
         swarm.bitsPerSecond = 2e8;
-        List<Crew> alone = GroupPlanner.alone(swarm.question()).crews();
+        List<StageGroup> alone = GroupPlanner.alone(swarm.question()).crews();
         assertEquals(
                 Serves.ANSWERS,
                 GroupPlanner.plan(swarm.question(), alone, 8).crews().getFirst().serves());
@@ -274,7 +274,7 @@ class GroupPlannerTest {
                 new Swarm().node(A, 0.01, 1).node(B, 0.03, 1).node(C, 0.001, 1).stage(A, tiny);
         assertFalse(swarm.plan().hasGroups());
         swarm.forced = true;
-        Crew crew = swarm.plan().crews().getFirst();
+        StageGroup crew = swarm.plan().crews().getFirst();
         List.of(A, B, C).forEach(node -> assertEquals(1 / 3.0, share(crew, node), 0.01));
     }
 
@@ -296,7 +296,7 @@ class GroupPlannerTest {
     void noisySpeedsDealNothingAnew() {
         var random = new Random(1);
         Swarm swarm = fourDesktops();
-        List<Crew> running = swarm.plan().crews();
+        List<StageGroup> running = swarm.plan().crews();
         for (int round = 0; round < 30; round++) {
             List.of(A, B, C, D).forEach(node -> swarm.node(node, random.nextDouble(18, 22), 15));
             assertEquals(running, GroupPlanner.plan(swarm.question(), running).crews(), "round " + round);
@@ -306,7 +306,7 @@ class GroupPlannerTest {
     @Test
     void aRealChangeDoes() {
         Swarm swarm = pair();
-        List<Crew> running = swarm.plan().crews();
+        List<StageGroup> running = swarm.plan().crews();
         assertEquals(
                 3,
                 GroupPlanner.plan(swarm.node(C, 20, 16).question(), running)
@@ -326,7 +326,7 @@ class GroupPlannerTest {
 
     @Test
     void aGroupAtTheThresholdNeitherComesNorGoes() {
-        List<Crew> running = pair().plan().crews();
+        List<StageGroup> running = pair().plan().crews();
         Swarm swarm = pair().node(A, 45, 16).node(B, 45, 16);
         swarm.distance.put(B, 750_000L);
         assertFalse(swarm.plan().hasGroups());
@@ -382,7 +382,7 @@ class GroupPlannerTest {
             assertEquals(plan, GroupPlanner.plan(question, plan.crews()), of);
             var bytes = new HashMap<NodeId, Long>();
             for (int stage = 0; stage < plan.crews().size(); stage++) {
-                Crew crew = plan.crews().get(stage);
+                StageGroup crew = plan.crews().get(stage);
                 assertEquals(swarm.stages.get(stage).leader(), crew.members().getFirst(), of);
                 for (int rank = 0; rank < crew.members().size(); rank++) {
                     NodeId member = crew.members().get(rank);

@@ -25,14 +25,14 @@ final class MissingFileWatchdogTest {
         "AT_HAND, true, true, -1"
     })
     void aWaitLastsAsItsCauseDeserves(Supply.Kind kind, boolean wasServed, boolean isAdmitted, int seconds) {
-        var asked = new ArrayList<ResidencyEffect>();
+        var asked = new ArrayList<LifecycleEffect>();
         var watch = new MissingFileWatchdog(asked::add);
         watch.review(Set.of(), wasServed ? MODEL : Set.of(), MODEL, 0);
         int ended = -1;
         for (int second = 0; second < 600 && ended < 0; second++) {
             long now = Duration.ofSeconds(1000 + second).toNanos();
             watch.review(MODEL, Set.of(), MODEL, now);
-            assertEquals(new ResidencyEffect.AskSupply("m"), asked.removeFirst());
+            assertEquals(new LifecycleEffect.AskSupply("m"), asked.removeFirst());
             watch.supplied("m", new Supply(kind, ""), now);
             ended = watch.isInVain("m", isAdmitted, now) ? second : -1;
         }

@@ -19,7 +19,7 @@ import shoal.core.member.Member;
 import shoal.core.models.ModelFacts;
 import shoal.core.models.ModelList;
 import shoal.core.models.SwarmModel;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.Overlays;
 import shoal.codec.wire.Right;
@@ -33,13 +33,13 @@ class RoutingTest {
             new ModelFacts("ab", 1, "llama", "F16", 2, 3, 512, "", List.of("completion"));
 
     /** Reads cards such as {@code desk:a:SERVING}. A star marks a leader that takes no requests. */
-    private static SwarmPicture clusterState(String cards, boolean isPrivate) {
-        List<CoordinatorCard> all = Stream.of(cards.split(" "))
+    private static ClusterState clusterState(String cards, boolean isPrivate) {
+        List<CoordinatorStatus> all = Stream.of(cards.split(" "))
                 .filter(card -> !card.isEmpty())
                 .map(card -> card.split(":"))
                 .map(words -> {
-                    Duty duty = Duty.valueOf(words[2].replace("*", ""));
-                    return new CoordinatorCard(
+                    CoordinatorState duty = CoordinatorState.valueOf(words[2].replace("*", ""));
+                    return new CoordinatorStatus(
                             MACHINES.get(words[0]),
                             words[1],
                             FACTS,
@@ -61,7 +61,7 @@ class RoutingTest {
                         Overlays.NONE))
                 .toList();
         var desk = new Member(1, MACHINES.get("desk"), "desk", Right.COORDINATE, false, false, List.of());
-        return new SwarmPicture(
+        return new ClusterState(
                 MACHINES.get("here"),
                 new Inventory(List.of(desk), false, isPrivate, models),
                 Map.of(),
@@ -70,7 +70,7 @@ class RoutingTest {
                 List.of());
     }
 
-    private static String route(SwarmPicture swarm, Routing.Wish wish, int waitedSeconds) {
+    private static String route(ClusterState swarm, Routing.Wish wish, int waitedSeconds) {
         return switch (Routing.route(swarm, wish, Duration.ofSeconds(waitedSeconds))) {
             case Routing.Route.Here() -> "here";
             case Routing.Route.There(NodeId there, boolean asJob) ->
@@ -99,7 +99,7 @@ class RoutingTest {
 
     @Test
     void aPrivateSwarmGetsTheWholeRequestAndAFailedCoordinatorNoSecond() {
-        SwarmPicture swarm = clusterState("here:a:STANDING_BY desk:a:SERVING", true);
+        ClusterState swarm = clusterState("here:a:STANDING_BY desk:a:SERVING", true);
         var wish = new Routing.Wish("a", true, null, Set.of());
         assertEquals("request to desk", route(swarm, wish, 0));
         assertEquals("wait", route(swarm, wish.without(MACHINES.get("desk")), 0));

@@ -29,10 +29,10 @@ class TwoMachinesTest {
     private final class Computer {
         final String name;
         final NodeId id;
-        final Residency residency;
-        final SimMachine<ResidencyInput, ResidencyEffect> machine;
-        final Map<String, ResidencyEffect.Start> running = new HashMap<>();
-        final Map<String, ResidencyEffect.Steer> steered = new HashMap<>();
+        final ModelLifecycle residency;
+        final SimMachine<LifecycleInput, LifecycleEffect> machine;
+        final Map<String, LifecycleEffect.Start> running = new HashMap<>();
+        final Map<String, LifecycleEffect.Steer> steered = new HashMap<>();
         Runner.State atStart = Runner.State.READY;
         Set<String> kept = Set.of();
         int calls;
@@ -40,24 +40,24 @@ class TwoMachinesTest {
         Computer(String name) {
             this.name = name;
             id = new NodeId(Hash256.sha256(new byte[name.length()]));
-            residency = new Residency(id, name.length(), 50);
-            machine = simulation.drive(residency, new ResidencyInput.Tick(), this::carryOut);
+            residency = new ModelLifecycle(id, name.length(), 50);
+            machine = simulation.drive(residency, new LifecycleInput.Tick(), this::carryOut);
         }
 
-        void carryOut(ResidencyEffect effect) {
+        void carryOut(LifecycleEffect effect) {
             switch (effect) {
-                case ResidencyEffect.Probe _, ResidencyEffect.Confirmed _, ResidencyEffect.AskSupply _ -> {}
-                case ResidencyEffect.Exchange(NodeId _, Report report) -> call(this == desk ? laptop : desk, report);
-                case ResidencyEffect.Start task -> {
+                case LifecycleEffect.Probe _, LifecycleEffect.Confirmed _, LifecycleEffect.AskSupply _ -> {}
+                case LifecycleEffect.Exchange(NodeId _, Report report) -> call(this == desk ? laptop : desk, report);
+                case LifecycleEffect.Start task -> {
                     running.put(task.file(), task);
                     says(task.file(), this == desk ? atStart : Runner.State.STANDS_BY, "");
                 }
-                case ResidencyEffect.Stop order -> running.remove(order.file());
-                case ResidencyEffect.Steer order -> steered.put(order.file(), order);
-                case ResidencyEffect.Keep(Set<String> files) -> kept = files;
-                case ResidencyEffect.Admit(long request, NodeId _) -> told.put(request, "admitted");
-                case ResidencyEffect.Wait(long request, String why) -> told.put(request, why);
-                case ResidencyEffect.Refuse(long request, String why) -> told.put(request, "refused: " + why);
+                case LifecycleEffect.Stop order -> running.remove(order.file());
+                case LifecycleEffect.Steer order -> steered.put(order.file(), order);
+                case LifecycleEffect.Keep(Set<String> files) -> kept = files;
+                case LifecycleEffect.Admit(long request, NodeId _) -> told.put(request, "admitted");
+                case LifecycleEffect.Wait(long request, String why) -> told.put(request, why);
+                case LifecycleEffect.Refuse(long request, String why) -> told.put(request, "refused: " + why);
             }
         }
 
@@ -65,16 +65,16 @@ class TwoMachinesTest {
             calls++;
             simulation.after(Duration.ofMillis(1), () -> {
                 if (!other.machine.stopped()) {
-                    other.machine.feed(new ResidencyInput.Heard(id, Report.of(report.toFrame())));
-                    machine.feed(new ResidencyInput.Heard(other.id, other.residency.report(simulation.nowNanos())));
+                    other.machine.feed(new LifecycleInput.Heard(id, Report.of(report.toFrame())));
+                    machine.feed(new LifecycleInput.Heard(other.id, other.residency.report(simulation.nowNanos())));
                 }
             });
         }
 
         void says(String file, Runner.State state, String why) {
-            ResidencyEffect.Start task = running.get(file);
+            LifecycleEffect.Start task = running.get(file);
             NodeId leader = state == Runner.State.STANDS_BY ? desk.id : null;
-            machine.feed(new ResidencyInput.Ran(
+            machine.feed(new LifecycleInput.Ran(
                     task.run(),
                     new Runner(
                             state,
@@ -92,13 +92,13 @@ class TwoMachinesTest {
         }
 
         long ask(String file, long keepMillis) {
-            machine.feed(new ResidencyInput.Acquire(++requests, file, keepMillis));
+            machine.feed(new LifecycleInput.Acquire(++requests, file, keepMillis));
             pass(0.1);
             return requests;
         }
 
         void release(long request) {
-            machine.feed(new ResidencyInput.Release(request));
+            machine.feed(new LifecycleInput.Release(request));
             pass(0.1);
         }
 
@@ -117,7 +117,7 @@ class TwoMachinesTest {
 
     private void have(List<Computer> coordinators, Loadable... models) {
         for (Computer each : List.of(desk, laptop)) {
-            each.machine.feed(new ResidencyInput.Swarm(
+            each.machine.feed(new LifecycleInput.Swarm(
                     List.of(desk.id, laptop.id),
                     coordinators.stream().map(one -> one.id).toList(),
                     List.of(models)));
@@ -143,7 +143,7 @@ class TwoMachinesTest {
                 new ModelServingNodes(List.of(desk.id, laptop.id, desk.id), List.of(), 1),
                 new ModelServingNodes(List.of(desk.id, laptop.id), List.of(), 3))) {
             var leader = new Runner(Runner.State.READY, null, null, true, nodes, null, "", null);
-            desk.machine.feed(new ResidencyInput.Ran(desk.running.get("a").run(), leader));
+            desk.machine.feed(new LifecycleInput.Ran(desk.running.get("a").run(), leader));
             pass(0.1);
             assertEquals(List.of(desk.id, laptop.id), laptop.states().getFirst().nodes());
             assertEquals(nodes.replicas(), laptop.states().getFirst().replicas());
@@ -249,10 +249,10 @@ class TwoMachinesTest {
         have(model("a", 10));
         desk.ask("a");
         int before = desk.steered.get("a").neighbours();
-        laptop.machine.feed(new ResidencyInput.Holds(Set.of("a")));
+        laptop.machine.feed(new LifecycleInput.Holds(Set.of("a")));
         pass(0.1);
         assertEquals(before, desk.steered.get("a").neighbours());
-        laptop.machine.feed(new ResidencyInput.Holds(Set.of("a", "b")));
+        laptop.machine.feed(new LifecycleInput.Holds(Set.of("a", "b")));
         pass(0.1);
         assertNotEquals(before, desk.steered.get("a").neighbours());
     }
@@ -285,7 +285,7 @@ class TwoMachinesTest {
         assertTrue(laptop.residency.hasSteward());
         desk.machine.stop();
         long request = laptop.ask("a");
-        laptop.machine.feed(new ResidencyInput.Unreachable(desk.id));
+        laptop.machine.feed(new LifecycleInput.Unreachable(desk.id));
         assertFalse(laptop.residency.hasSteward());
         pass(9);
         assertEquals("no machine that could load a answers", told.get(request));
@@ -299,7 +299,7 @@ class TwoMachinesTest {
         desk.calls = 0;
         pass(600);
         assertEquals(20, desk.calls);
-        desk.machine.feed(new ResidencyInput.Stirred(laptop.id));
+        desk.machine.feed(new LifecycleInput.Stirred(laptop.id));
         assertEquals(21, desk.calls);
     }
 }

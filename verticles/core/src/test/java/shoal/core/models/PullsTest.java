@@ -31,15 +31,15 @@ class PullsTest {
         return new DiskReport(0, 0, List.of(), List.of(new DiskReport.Pull("tales", 200, status, 0, 0, false)));
     }
 
-    private Survey survey(DiskReport ofLaptop) {
-        return new Survey(
+    private DiskSurvey survey(DiskReport ofLaptop) {
+        return new DiskSurvey(
                 ModelList.EMPTY,
                 List.of(
-                        new Survey.Seen(DESK, true, new DiskReport(0, 0, List.of(), desk.reports())),
-                        new Survey.Seen(LAPTOP, true, ofLaptop)));
+                        new DiskSurvey.Seen(DESK, true, new DiskReport(0, 0, List.of(), desk.reports())),
+                        new DiskSurvey.Seen(LAPTOP, true, ofLaptop)));
     }
 
-    private List<Pulls.Effect> after(Survey survey, int seconds) {
+    private List<Pulls.Effect> after(DiskSurvey survey, int seconds) {
         return desk.handle(
                 new Pulls.Input.Surveyed(1, survey), Duration.ofSeconds(seconds).toNanos());
     }
@@ -70,7 +70,7 @@ class PullsTest {
 
     @Test
     void aLateReportDoesNotHideAReply() {
-        Survey survey = survey(DiskReport.NONE).withReplies(Map.of(LAPTOP.id(), laptopAt("looking up tales")));
+        DiskSurvey survey = survey(DiskReport.NONE).withReplies(Map.of(LAPTOP.id(), laptopAt("looking up tales")));
         assertEquals(YIELDS, after(survey, 0));
     }
 }

@@ -16,31 +16,31 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.UpkeepWorld.Node;
+import shoal.core.placement.PlacementWorld.Node;
 
 /** One machine serves an unsplit model with the shipped settings, and others join it. */
 final class GrowingSwarmTest {
     private static final int LAYERS = 12;
-    private static final long MODEL = LAYERS * UpkeepWorld.LAYER_BYTES;
+    private static final long MODEL = LAYERS * PlacementWorld.LAYER_BYTES;
     private static final long FAR_NANOS = 65_000_000;
-    private static final Privacy FIRST_NODE_ALONE = new Privacy(Set.of(UpkeepWorld.id(0)), Set.of(0, LAYERS - 1));
+    private static final Privacy FIRST_NODE_ALONE = new Privacy(Set.of(PlacementWorld.id(0)), Set.of(0, LAYERS - 1));
 
-    private static UpkeepWorld alone(long memory, Privacy privacy) {
-        var world = new UpkeepWorld(1, LAYERS, false, new PlacementReconciler.Settings(1, true, null), privacy);
+    private static PlacementWorld alone(long memory, Privacy privacy) {
+        var world = new PlacementWorld(1, LAYERS, false, new PlacementReconciler.Settings(1, true, null), privacy);
         world.join(memory);
         world.run(5);
         world.answers(1);
         return world;
     }
 
-    private static List<NodeId> nodes(UpkeepWorld world) {
+    private static List<NodeId> nodes(PlacementWorld world) {
         assertTrue(world.serves(), world.upkeep::whyNotReady);
         return world.used.getLast().nodes();
     }
 
     @Test
     void aModelThatDoesNotFitIsServedOnceTheMembersHoldItTogether() {
-        UpkeepWorld world = alone(MODEL / 3, Privacy.NONE);
+        PlacementWorld world = alone(MODEL / 3, Privacy.NONE);
         world.join(MODEL / 3);
         world.run(5);
         assertTrue(world.upkeep.whyNotReady().contains("too little memory"), world.upkeep.whyNotReady());
@@ -53,7 +53,7 @@ final class GrowingSwarmTest {
 
     @Test
     void answersGoOnWhileANewcomerFetchesTheLayersOfALongerContext() {
-        var world = new UpkeepWorld(
+        var world = new PlacementWorld(
                 1,
                 LAYERS,
                 false,
@@ -62,7 +62,7 @@ final class GrowingSwarmTest {
                 layers -> CutCosts.even(layers, 1, 1024));
         Node first = world.join(2400);
         Node second = world.join(2400);
-        world.dictated = ticket -> new UpkeepInput.Planned(
+        world.dictated = ticket -> new PlacementInput.Planned(
                 ticket, List.of(new LayerRange(0, 5), new LayerRange(6, 11)), List.of(first.id, second.id), 0, 256);
         world.run(5);
         world.answers(1);
@@ -71,7 +71,7 @@ final class GrowingSwarmTest {
         // The first node has no room for its old and its new layers at once.
         Node third = world.join(10_000);
         List<NodeId> wider = List.of(third.id, first.id, second.id);
-        world.dictated = ticket -> new UpkeepInput.Planned(
+        world.dictated = ticket -> new PlacementInput.Planned(
                 ticket, List.of(new LayerRange(0, 7), new LayerRange(8, 9), new LayerRange(10, 11)), wider, 0, 1024);
         world.simulation.runUntil(() -> !world.serves(), Duration.ofMinutes(1));
         assertFalse(world.serves(), "this move has a hand-over");
@@ -83,7 +83,7 @@ final class GrowingSwarmTest {
     @ParameterizedTest
     @ValueSource(ints = {1024, 512})
     void aContextThatOldLayersHaveShortenedComesBackWhileAnswersRun(int setting) {
-        var world = new UpkeepWorld(
+        var world = new PlacementWorld(
                 1,
                 LAYERS,
                 false,
@@ -100,8 +100,8 @@ final class GrowingSwarmTest {
         List<NodeId> both = List.of(first.id, second.id);
         var cuts = new ArrayDeque<>(List.of(List.of(new LayerRange(0, 5), new LayerRange(6, 11))));
         world.dictated = ticket -> cuts.isEmpty()
-                ? new UpkeepInput.NotPlanned(ticket, "nothing is better", false)
-                : new UpkeepInput.Planned(ticket, cuts.remove(), both, 0, 1024);
+                ? new PlacementInput.NotPlanned(ticket, "nothing is better", false)
+                : new PlacementInput.Planned(ticket, cuts.remove(), both, 0, 1024);
         world.run(5);
         world.answers(1);
         cuts.add(List.of(new LayerRange(0, 7), new LayerRange(8, 11)));
@@ -115,7 +115,7 @@ final class GrowingSwarmTest {
     @ParameterizedTest
     @CsvSource({"1000000, 0", "3000000, 0", "100000, 25000000"})
     void aNewcomerThatWouldNotSpeedAnAnswerUpStandsBy(long layerNanos, long distanceNanos) {
-        UpkeepWorld world = alone(MODEL, Privacy.NONE);
+        PlacementWorld world = alone(MODEL, Privacy.NONE);
         Node second = world.join(MODEL);
         second.layerNanos = layerNanos;
         second.distanceNanos = distanceNanos;
@@ -129,7 +129,7 @@ final class GrowingSwarmTest {
     @ParameterizedTest
     @CsvSource({"1200, 12", "600, 6"})
     void aFasterNewcomerTakesAsManyLayersAsItHolds(long memory, int layers) {
-        UpkeepWorld world = alone(MODEL, Privacy.NONE);
+        PlacementWorld world = alone(MODEL, Privacy.NONE);
         Node fast = world.join(memory);
         fast.layerNanos = 200_000;
         world.run(120);
@@ -141,7 +141,7 @@ final class GrowingSwarmTest {
 
     @Test
     void smallNewcomersStandByTogether() {
-        UpkeepWorld world = alone(MODEL, Privacy.NONE);
+        PlacementWorld world = alone(MODEL, Privacy.NONE);
         world.join(700);
         world.join(700);
         world.run(60);
@@ -153,7 +153,7 @@ final class GrowingSwarmTest {
 
     @Test
     void layersSpreadUnderLastingLoadAndLeaveAFarNodeAfterIt() {
-        UpkeepWorld world = alone(MODEL, Privacy.NONE);
+        PlacementWorld world = alone(MODEL, Privacy.NONE);
         world.join(MODEL).distanceNanos = FAR_NANOS;
         world.answers(64);
         world.run(20);
@@ -162,12 +162,12 @@ final class GrowingSwarmTest {
         assertEquals(2, nodes(world).size());
         world.answers(1);
         world.run(80);
-        assertEquals(List.of(UpkeepWorld.id(0)), nodes(world));
+        assertEquals(List.of(PlacementWorld.id(0)), nodes(world));
     }
 
     @Test
     void onePrivateNodeBeginsAndEndsThePipelineAndIsWaitedFor() {
-        UpkeepWorld world = alone(MODEL / 3, FIRST_NODE_ALONE);
+        PlacementWorld world = alone(MODEL / 3, FIRST_NODE_ALONE);
         Node own = world.nodes.getFirst();
         Node stranger = world.join(MODEL);
         world.run(30);
@@ -182,21 +182,21 @@ final class GrowingSwarmTest {
 
     @Test
     void anInheritedPlacementThatIsNotPrivateIsNotUsed() {
-        UpkeepWorld world = alone(MODEL, FIRST_NODE_ALONE);
+        PlacementWorld world = alone(MODEL, FIRST_NODE_ALONE);
         Node stranger = world.join(MODEL);
         world.run(5);
         var whole = new LayerRange(0, LAYERS - 1);
         stranger.loaded.add(whole);
-        world.feed(new UpkeepInput.Rest());
-        world.feed(new UpkeepInput.Inherit(List.of(whole), List.of(stranger.id)));
-        world.feed(new UpkeepInput.Work());
+        world.feed(new PlacementInput.Rest());
+        world.feed(new PlacementInput.Inherit(List.of(whole), List.of(stranger.id)));
+        world.feed(new PlacementInput.Work());
         world.run(5);
-        assertEquals(List.of(UpkeepWorld.id(0)), nodes(world));
+        assertEquals(List.of(PlacementWorld.id(0)), nodes(world));
     }
 
     @Test
     void aNodeThatKeepsRefusingForItsMemoryMakesTheSwarmWaitForAnother() {
-        var world = new UpkeepWorld(1, 4, false, new PlacementReconciler.Settings(1, false, null), Privacy.NONE);
+        var world = new PlacementWorld(1, 4, false, new PlacementReconciler.Settings(1, false, null), Privacy.NONE);
         world.join(MODEL).occupied = MODEL;
         world.run(30);
         assertTrue(world.upkeep.waitsForNodes(), world.upkeep::whyNotReady);
@@ -204,7 +204,7 @@ final class GrowingSwarmTest {
 
     @Test
     void aSwarmAtRestBeatsSlowlyAndFailsOverAsQuicklyAsEverOnceItIsAsked() {
-        UpkeepWorld world = alone(MODEL, Privacy.NONE);
+        PlacementWorld world = alone(MODEL, Privacy.NONE);
         Node second = world.join(MODEL);
         world.answers(0);
         world.run(150);
@@ -222,7 +222,7 @@ final class GrowingSwarmTest {
 
     @Test
     void aSpareThatAnotherCoordinatorHasUnloadedIsLoadedAgain() {
-        UpkeepWorld world = alone(2 * MODEL, Privacy.NONE);
+        PlacementWorld world = alone(2 * MODEL, Privacy.NONE);
         Node spare = world.join(2 * MODEL);
         world.run(15);
         assertTrue(spare.has(0) && !nodes(world).contains(spare.id));

@@ -40,7 +40,7 @@ class LayoutPlannerTest {
     private final Set<NodeId> others = new HashSet<>();
     private Layout layout = Layout.LONE;
     private boolean isUnsettled;
-    private @Nullable Way primary;
+    private @Nullable PipelineRoute primary;
 
     private void add(int layers, double... speeds) {
         for (double speed : speeds) {
@@ -75,10 +75,10 @@ class LayoutPlannerTest {
                         CutCosts.NONE));
     }
 
-    private Way primary() {
+    private PipelineRoute primary() {
         if (primary == null) {
             PlacementPolicy.Stages first = policy(1).stages(policy(1).place(PlacementPolicy.Occasion.FIRST));
-            primary = new Way(Epoch.FIRST, first.cut(), first.computing());
+            primary = new PipelineRoute(Epoch.FIRST, first.cut(), first.computing());
         }
         return primary;
     }
@@ -105,7 +105,7 @@ class LayoutPlannerTest {
         return move.layout();
     }
 
-    private List<Way> pipelines() {
+    private List<PipelineRoute> pipelines() {
         return Stream.concat(Stream.of(primary()), layout.replicas().stream()).toList();
     }
 
@@ -147,7 +147,7 @@ class LayoutPlannerTest {
         assertNotNull(plan(3 * machines.size()));
         assertTrue(pipelines().size() > 1);
         var seen = new HashSet<NodeId>();
-        for (Way way : pipelines()) {
+        for (PipelineRoute way : pipelines()) {
             assertTrue(
                     pipelines().stream()
                                     .filter(other -> other.cut().equals(way.cut()))
@@ -193,7 +193,7 @@ class LayoutPlannerTest {
     @Test
     void aLoneRequestGetsItsOwnCutBack() {
         add(11, 4, 4, 2, 2);
-        Way before = primary();
+        PipelineRoute before = primary();
         plan(16);
         assertEquals(4, Set.copyOf(primary().nodes()).size());
         assertEquals(Layout.LONE, plan(1));

@@ -112,7 +112,7 @@ final class NoisySpeedsTest {
                 }
                 if (second % LOOK_SECONDS == 0) {
                     PlacementPlanner.Question question = question();
-                    PlacementPlan plan = Moving.choose(question, PlacementPlanner.place(question), now);
+                    PlacementPlan plan = RebalancePolicy.choose(question, PlacementPlanner.place(question), now);
                     if (plan != null) {
                         now = plan.placement();
                         moves++;
@@ -174,10 +174,10 @@ final class NoisySpeedsTest {
                 .filter(node -> !world.computes(node))
                 .findFirst()
                 .orElseThrow();
-        Standing standing =
-                new Standing(world.now.nodesByShard()).with(0, id(spare)).with(1, id(spare));
-        Standing parted = standing.computedBy(standing.ways().get(1));
-        Standing frozen = parted.without(parted.computing().getLast());
+        ShardHolders standing =
+                new ShardHolders(world.now.nodesByShard()).with(0, id(spare)).with(1, id(spare));
+        ShardHolders parted = standing.computedBy(standing.ways().get(1));
+        ShardHolders frozen = parted.without(parted.computing().getLast());
         assertEquals(List.of(id(spare), id(spare)), frozen.computing(), "seed " + seed);
         world.now = new Placement(frozen.holders());
 

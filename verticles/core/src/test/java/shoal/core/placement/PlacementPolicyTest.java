@@ -92,23 +92,23 @@ class PlacementPolicyTest {
                 ranges.stream().map(range -> range.count() * layerNanos).toList());
     }
 
-    private static Set<NodeId> computing(Fitting.Fit fit) {
+    private static Set<NodeId> computing(ContextFitting.Fit fit) {
         return fit.plan().runs().stream().map(PlacementPlan.Run::node).collect(Collectors.toSet());
     }
 
-    private static Set<NodeId> computing(@Nullable Way way) {
+    private static Set<NodeId> computing(@Nullable PipelineRoute way) {
         return Set.copyOf(Objects.requireNonNull(way).nodes());
     }
 
-    private static Way aloneOn(NodeId node) {
-        return new Way(Epoch.FIRST, List.of(ALL), List.of(node));
+    private static PipelineRoute aloneOn(NodeId node) {
+        return new PipelineRoute(Epoch.FIRST, List.of(ALL), List.of(node));
     }
 
     @ParameterizedTest
     @CsvSource({"14, false", "12.6, true", "8, true"})
     void aFasterMachineOnBatteryComputesOnlyForTheWeightsOrTheUsualContext(double deskGigabytes, boolean computes) {
         laptopLayerNanos /= 4;
-        Fitting.Fit fit =
+        ContextFitting.Fit fit =
                 policy(node(DESK, deskGigabytes, false), node(LAPTOP, 20, true)).place(Occasion.IDEAL);
         assertEquals(computes, computing(fit).contains(LAPTOP));
     }

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.UpkeepWorld.Node;
+import shoal.core.placement.PlacementWorld.Node;
 import shoal.codec.base.SeedSource;
 
 /** Machines die, freeze, leave and are removed in virtual time, and {@link PlacementReconciler} keeps the answers going. */
@@ -30,8 +30,8 @@ final class SelfHealingTest {
     private static final long NODE_MEMORY = 250;
     private static final Duration RECOVERY = Duration.ofSeconds(5);
 
-    private static UpkeepWorld swarm(long seed, int nodes, int shards) {
-        var world = new UpkeepWorld(
+    private static PlacementWorld swarm(long seed, int nodes, int shards) {
+        var world = new PlacementWorld(
                 seed, shards, true, new PlacementReconciler.Settings(nodes, true, PlacementPlanner.MANY), Privacy.NONE);
         IntStream.range(0, nodes).forEach(_ -> world.join(NODE_MEMORY));
         world.run(10);
@@ -40,7 +40,7 @@ final class SelfHealingTest {
         return world;
     }
 
-    private static Node any(UpkeepWorld world, Predicate<Node> wanted) {
+    private static Node any(PlacementWorld world, Predicate<Node> wanted) {
         List<Node> all = world.nodes.stream()
                 .filter(node -> node.alive && wanted.test(node))
                 .toList();
@@ -48,7 +48,7 @@ final class SelfHealingTest {
     }
 
     /** Whether the answers go on, and each shard is loaded often enough on nodes that are really alive. */
-    private static boolean isWell(UpkeepWorld world) {
+    private static boolean isWell(PlacementWorld world) {
         return world.serves()
                 && IntStream.range(0, SHARDS)
                         .allMatch(shard -> world.nodes.stream()
@@ -61,7 +61,7 @@ final class SelfHealingTest {
     @SeedSource(value = 30, quick = 4)
     @Tag("deep")
     void everyShardKeepsItsCopiesThoughMachinesDie(long seed) {
-        UpkeepWorld world = swarm(seed, NODES, SHARDS);
+        PlacementWorld world = swarm(seed, NODES, SHARDS);
         assertTrue(isWell(world), "seed " + seed);
         while (world.simulation.nowNanos() < Duration.ofSeconds(310).toNanos()) {
             Node node = any(world, _ -> true);
@@ -84,7 +84,7 @@ final class SelfHealingTest {
     @SeedSource(value = 100, quick = 20)
     void anAnswerGoesOnWhenAMemberIsRemovedInTheMiddleOfIt(long seed) {
         int nodes = 2 + Math.floorMod(seed, 2);
-        UpkeepWorld world = swarm(seed, nodes, 2);
+        PlacementWorld world = swarm(seed, nodes, 2);
         Node removed = any(world, Node::computes);
         removed.remove();
         assertNotNull(world.upkeep.accepting(), "requests are refused");
@@ -96,7 +96,7 @@ final class SelfHealingTest {
     @ParameterizedTest
     @SeedSource(value = 100, quick = 20)
     void aNodeThatLeavesServesUntilAnotherHasItsLayers(long seed) {
-        UpkeepWorld world = swarm(seed, 2 + Math.floorMod(seed, 2), 2);
+        PlacementWorld world = swarm(seed, 2 + Math.floorMod(seed, 2), 2);
         Node leaving = any(world, Node::computes);
         leaving.leave();
         world.simulation.runUntil(() -> leaving.relieved || !world.serves(), RECOVERY);
@@ -105,7 +105,7 @@ final class SelfHealingTest {
 
     @Test
     void theLastNodeFinishesItsAnswersAndTakesNoNewOnes() {
-        UpkeepWorld world = swarm(1, 1, 2);
+        PlacementWorld world = swarm(1, 1, 2);
         Node last = world.nodes.getFirst();
         last.leave();
         world.run(20);
@@ -120,10 +120,10 @@ final class SelfHealingTest {
     @ParameterizedTest
     @SeedSource(value = 50, quick = 10)
     void nodesThatDoNotReachEachOtherAreNotLeftSideBySide(long seed) {
-        UpkeepWorld world = swarm(seed, 3, 2);
-        Way before = world.used.getLast();
+        PlacementWorld world = swarm(seed, 3, 2);
+        PipelineRoute before = world.used.getLast();
         world.parted.add(Set.copyOf(before.nodes()));
-        world.feed(new UpkeepInput.Faulty(before.epoch()));
+        world.feed(new PlacementInput.Faulty(before.epoch()));
         world.simulation.runUntil(world::serves, Duration.ofSeconds(6));
         assertNotEquals(before.nodes(), world.used.getLast().nodes());
     }
@@ -132,20 +132,20 @@ final class SelfHealingTest {
     @ParameterizedTest
     @SeedSource(value = 50, quick = 10)
     void aSuspectIsNotLeftOutForEver(long seed) {
-        var world = new UpkeepWorld(seed, 8, false, new PlacementReconciler.Settings(4, false, null), Privacy.NONE);
+        var world = new PlacementWorld(seed, 8, false, new PlacementReconciler.Settings(4, false, null), Privacy.NONE);
         var memories = new ArrayList<>(List.of(300, 300, 500, 500));
         Collections.shuffle(memories, world.random);
         memories.forEach(memory -> world.join(memory).context = memory == 300 ? 100 : 0);
         world.run(10);
         any(world, Node::computes).remove();
-        world.feed(new UpkeepInput.NotPassed(world.upkeep.epoch(), "it does not answer"));
+        world.feed(new PlacementInput.NotPassed(world.upkeep.epoch(), "it does not answer"));
         world.simulation.runUntil(world::serves, Duration.ofSeconds(20));
     }
 
     @ParameterizedTest
     @SeedSource(value = 50, quick = 10)
     void aNodeThatCannotLoadDoesNotKeepTheOthersFromServing(long seed) {
-        var world = new UpkeepWorld(seed, 8, false, new PlacementReconciler.Settings(2, false, null), Privacy.NONE);
+        var world = new PlacementWorld(seed, 8, false, new PlacementReconciler.Settings(2, false, null), Privacy.NONE);
         world.join(800).diskIsFull = true;
         world.join(800).distanceNanos = 30_000_000;
         world.simulation.runUntil(world::serves, Duration.ofSeconds(10));
@@ -154,7 +154,7 @@ final class SelfHealingTest {
     @ParameterizedTest
     @SeedSource(value = 50, quick = 10)
     void aSlowNodeIsReplacedOnce(long seed) {
-        UpkeepWorld world = swarm(seed, 3, 2);
+        PlacementWorld world = swarm(seed, 3, 2);
         Node slow = any(world, Node::computes);
         slow.slowDown();
         world.run(120);
@@ -164,7 +164,7 @@ final class SelfHealingTest {
 
     @Test
     void requestsAreToldThatTheNodesLeftAreTooSmall() {
-        UpkeepWorld world = swarm(1, 2, SHARDS);
+        PlacementWorld world = swarm(1, 2, SHARDS);
         world.nodes.getFirst().die();
         world.run(2);
         assertTrue(world.waiting.contains("cannot hold the model"), world.waiting);
@@ -178,7 +178,7 @@ final class SelfHealingTest {
 
     @Test
     void aNodeThatIsTooOldIsNamed() {
-        var world = new UpkeepWorld(1, 2, true, new PlacementReconciler.Settings(1, true, null), Privacy.NONE);
+        var world = new PlacementWorld(1, 2, true, new PlacementReconciler.Settings(1, true, null), Privacy.NONE);
         world.join(NODE_MEMORY).unfit = "Shoal on node 1 is too old";
         world.run(1);
         assertEquals("it waits for a node to join, and has 0; Shoal on node 1 is too old.", world.upkeep.whyNotReady());
@@ -187,25 +187,25 @@ final class SelfHealingTest {
 
     @Test
     void aCoordinatorThatRestsDecidesNothingAndLaterGoesOnAboveTheOthersEpochs() {
-        UpkeepWorld world = swarm(1, 3, 2);
-        Way before = world.used.getLast();
-        world.feed(new UpkeepInput.Rest());
-        world.feed(new UpkeepInput.HeardOf(new Epoch(40)));
+        PlacementWorld world = swarm(1, 3, 2);
+        PipelineRoute before = world.used.getLast();
+        world.feed(new PlacementInput.Rest());
+        world.feed(new PlacementInput.HeardOf(new Epoch(40)));
         world.run(30);
         assertTrue(world.upkeep.accepting() == null && world.used.size() == 1);
-        world.feed(new UpkeepInput.Inherit(before.cut(), before.nodes()));
-        world.feed(new UpkeepInput.Work());
+        world.feed(new PlacementInput.Inherit(before.cut(), before.nodes()));
+        world.feed(new PlacementInput.Work());
         world.run(1);
-        assertEquals(new Way(new Epoch(41), before.cut(), before.nodes()), world.upkeep.ready());
+        assertEquals(new PipelineRoute(new Epoch(41), before.cut(), before.nodes()), world.upkeep.ready());
     }
 
     /** Everything at once, on unlike nodes and an unsplit model. The world checks each effect; nodes 0 to 2 are the private ones. */
     @ParameterizedTest
     @SeedSource(value = 400, quick = 20, failed = 1974737722848617620L)
     void whateverHappensTheSwarmServesAgainOnceItCan(long seed) {
-        Set<NodeId> own = Set.of(UpkeepWorld.id(0), UpkeepWorld.id(1), UpkeepWorld.id(2));
+        Set<NodeId> own = Set.of(PlacementWorld.id(0), PlacementWorld.id(1), PlacementWorld.id(2));
         Privacy privacy = seed % 2 == 0 ? new Privacy(own, Set.of(0, 7)) : Privacy.NONE;
-        var world = new UpkeepWorld(seed, 8, false, new PlacementReconciler.Settings(1, true, null), privacy);
+        var world = new PlacementWorld(seed, 8, false, new PlacementReconciler.Settings(1, true, null), privacy);
         Node stays = world.join(250);
         for (int event = 0; event < 30; event++) {
             world.answers(world.random.nextInt(3) * world.random.nextInt(5));

@@ -8,8 +8,8 @@ import org.junit.jupiter.api.Test;
 
 /** What {@link PlacementReconciler} does when other models come to its nodes. */
 class SharedMemoryTest {
-    private final UpkeepWorld world =
-            new UpkeepWorld(1, 4, false, new PlacementReconciler.Settings(1, true, 1), Privacy.NONE);
+    private final PlacementWorld world =
+            new PlacementWorld(1, 4, false, new PlacementReconciler.Settings(1, true, 1), Privacy.NONE);
 
     @BeforeEach
     void serveWithASpare() {
@@ -25,11 +25,11 @@ class SharedMemoryTest {
 
     @Test
     void sparesMakeRoomAndComeBack() {
-        world.feed(new UpkeepInput.Room(true, false));
+        world.feed(new PlacementInput.Room(true, false));
         world.run(60);
         assertEquals(1, holders());
         assertTrue(world.serves());
-        world.feed(new UpkeepInput.Room(false, false));
+        world.feed(new PlacementInput.Room(false, false));
         world.run(60);
         assertEquals(2, holders());
     }
@@ -50,7 +50,7 @@ class SharedMemoryTest {
     void stagesOfferTheirRoomAnewOnceNoAnswerRuns() {
         int before = world.used.size();
         world.answers(1);
-        world.feed(new UpkeepInput.Room(false, true));
+        world.feed(new PlacementInput.Room(false, true));
         world.run(20);
         assertEquals(before, world.used.size());
         world.answers(0);

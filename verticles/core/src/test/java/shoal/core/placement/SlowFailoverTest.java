@@ -25,33 +25,33 @@ class SlowFailoverTest {
     private boolean readsLongPrompt;
     private final PlacementReconciler upkeep =
             new PlacementReconciler(new PlacementReconciler.Settings(1, false, 1), () -> 1, () -> readsLongPrompt);
-    private final List<UpkeepEffect> effects = new ArrayList<>();
+    private final List<PlacementEffect> effects = new ArrayList<>();
     private long now;
 
     SlowFailoverTest() {
         List<LayerRange> layers = List.of(new LayerRange(0, 0), new LayerRange(1, 1));
-        feed(new UpkeepInput.Found(
+        feed(new PlacementInput.Found(
                 new ModelParts(layers, List.of(100L, 100L), CutCosts.NONE, Privacy.NONE), List.of(ALL)));
         come(first);
         come(second);
-        feed(new UpkeepInput.Work());
+        feed(new PlacementInput.Work());
         plan(first);
-        feed(new UpkeepInput.Loaded(last(UpkeepEffect.Load.class).ticket()));
-        feed(new UpkeepInput.Passed(upkeep.epoch()));
-        feed(new UpkeepInput.Went(first, "it sleeps"));
+        feed(new PlacementInput.Loaded(last(PlacementEffect.Load.class).ticket()));
+        feed(new PlacementInput.Passed(upkeep.epoch()));
+        feed(new PlacementInput.Went(first, "it sleeps"));
         plan(second);
     }
 
-    private void feed(UpkeepInput input) {
+    private void feed(PlacementInput input) {
         effects.addAll(upkeep.handle(input, now));
     }
 
     private void come(NodeId node) {
-        feed(new UpkeepInput.Came(new Member(node, 1000, null, Set.of(), Set.of(), "")));
+        feed(new PlacementInput.Came(new Member(node, 1000, null, Set.of(), Set.of(), "")));
     }
 
     private void plan(NodeId node) {
-        feed(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), List.of(ALL), List.of(node), 0, 0));
+        feed(new PlacementInput.Planned(last(PlacementEffect.Plan.class).ticket(), List.of(ALL), List.of(node), 0, 0));
     }
 
     private <T> T last(Class<T> kind) {
@@ -64,8 +64,8 @@ class SlowFailoverTest {
 
     private void secondPasses(long bytes, int secondsLeft) {
         now += Duration.ofSeconds(1).toNanos();
-        feed(new UpkeepInput.Fetching(second, new Command.ShardProgress(0, bytes, SIZE, secondsLeft, null)));
-        feed(new UpkeepInput.Tick());
+        feed(new PlacementInput.Fetching(second, new Command.ShardProgress(0, bytes, SIZE, secondsLeft, null)));
+        feed(new PlacementInput.Tick());
     }
 
     @Test
@@ -87,22 +87,22 @@ class SlowFailoverTest {
     void aNodeThatComesBackTakesItsLayersAgainAndTheFetchEnds() {
         secondPasses(1000, 599);
         come(first);
-        assertEquals(first, last(UpkeepEffect.Load.class).node());
-        assertEquals(second, last(UpkeepEffect.Unload.class).node());
+        assertEquals(first, last(PlacementEffect.Load.class).node());
+        assertEquals(second, last(PlacementEffect.Unload.class).node());
     }
 
     @Test
     void aMoveBackForSpeedWaitsForALongPrompt() {
-        feed(new UpkeepInput.Loaded(last(UpkeepEffect.Load.class).ticket()));
-        feed(new UpkeepInput.Passed(upkeep.epoch()));
+        feed(new PlacementInput.Loaded(last(PlacementEffect.Load.class).ticket()));
+        feed(new PlacementInput.Passed(upkeep.epoch()));
         come(first);
         for (boolean reads : List.of(true, true, false)) {
             readsLongPrompt = reads;
-            feed(new UpkeepInput.Planned(
-                    last(UpkeepEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0, 0));
-            assertEquals(reads ? second : first, last(UpkeepEffect.Load.class).node());
+            feed(new PlacementInput.Planned(
+                    last(PlacementEffect.Improve.class).ticket(), List.of(ALL), List.of(first), 0, 0));
+            assertEquals(reads ? second : first, last(PlacementEffect.Load.class).node());
             now += Duration.ofSeconds(10).toNanos();
-            feed(new UpkeepInput.Tick());
+            feed(new PlacementInput.Tick());
         }
     }
 
@@ -110,7 +110,7 @@ class SlowFailoverTest {
     void aLateReportOfALoadThatWasGivenUpIsNotTakenForAFetchThatStandsStill() {
         secondPasses(1000, 599);
         now += Duration.ofSeconds(10).toNanos();
-        feed(new UpkeepInput.Tick());
+        feed(new PlacementInput.Tick());
         assertEquals("node " + second.toShortHex() + " opens layers 0-1.", upkeep.whyNotReady());
     }
 }

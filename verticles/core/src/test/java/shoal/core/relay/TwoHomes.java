@@ -12,7 +12,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import shoal.codec.base.Endpoint;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.core.relay.PathChoice.Effect;
 import shoal.core.relay.PathChoice.Input;
 import shoal.testkit.sim.SimMachine;
@@ -123,7 +123,7 @@ final class TwoHomes {
             told = new Endpoint(host, port);
             var choice = new PathChoice(FIRST, leads, simulation.random("nonces", leads ? 0 : 1));
             machine = simulation.drive(
-                    new Machine<Input, Effect>() {
+                    new StateMachine<Input, Effect>() {
                         @Override
                         public List<Effect> handle(Input input, long nowNanos) {
                             return choice.handle(input, nowNanos + clockOffset);

@@ -110,7 +110,7 @@ class SchedulerRoomTest {
                 new PrefillProgress.Chunk(32, List.of(42_000)), scheduler.prompt(1).lastChunk());
         assertEquals(94 * 16 - 600, scheduler.prompt(1).sparePositions());
         assertEquals("[592, 0, 528, 512, 288]", scheduler.prompt(1).landmarks().toString());
-        stages.feed(new SchedulerInput.ReadElsewhere(1, 32, 320));
+        stages.feed(new SchedulerInput.PrefilledElsewhere(1, 32, 320));
         assertEquals(List.of(320), scheduler.prompt(1).snapshots());
         assertEquals(SnapshotPlan.LEAST_STATES, scheduler.statesUsed());
         scheduler.pausingPrompts(_ -> 1000);

@@ -40,7 +40,7 @@ final class ScriptedStages {
     /** The sessions whose samplers the last stage knows. */
     final List<Long> opened = new ArrayList<>();
 
-    SchedulerEffect.Guess guess;
+    SchedulerEffect.Draft guess;
     private long nowNanos = Duration.ofSeconds(1).toNanos();
 
     ScriptedStages(int maxActive, int maxQueued, Drafting drafting) {
@@ -157,7 +157,7 @@ final class ScriptedStages {
             case SchedulerEffect.Send _, SchedulerEffect.Proven _ -> "";
             case SchedulerEffect.Release(BatchFrame.Release release) -> "release " + release.sessions();
             case SchedulerEffect.Emit emit -> "token of " + emit.session();
-            case SchedulerEffect.Guess wish -> {
+            case SchedulerEffect.Draft wish -> {
                 guess = wish;
                 yield "guess " + wish.most() + " after " + wish.tokens().size();
             }

@@ -239,7 +239,7 @@ final class ServingWorld extends PlainSurroundings {
         scheduler.withDraftModel();
     }
 
-    private void guessLater(SchedulerEffect.Guess wish) {
+    private void guessLater(SchedulerEffect.Draft wish) {
         Answer answer = answers.get(wish.session());
         List<Integer> said =
                 expected.computeIfAbsent(wish.session(), _ -> ServingWorld.undisturbed(answer.request, stages));
@@ -484,7 +484,7 @@ final class ServingWorld extends PlainSurroundings {
                 toStage(-1, ids.indexOf(node), frame);
             }
             case EngineEffect.Tell(long request, RequestEvent event) -> hear(request, event);
-            case EngineEffect.Draft(long _, SchedulerEffect.Guess wish, int _, var _, var _) -> guessLater(wish);
+            case EngineEffect.Draft(long _, SchedulerEffect.Draft wish, int _, var _, var _) -> guessLater(wish);
             case KvMover.KeepPrefix(KvMover.Prefix prefix, var _)
             when keepsPrefixes ->
                 files.put(
@@ -517,7 +517,7 @@ final class ServingWorld extends PlainSurroundings {
     private void hear(long session, RequestEvent event) {
         Answer answer = answers.get(session);
         switch (event) {
-            case RequestEvent.PromptRead read -> {
+            case RequestEvent.PromptPrefilled read -> {
                 assertEquals(List.of(), answer.tokens, "tokens before the prompt was read");
                 answer.cached = read.cached();
                 read.scores().forEach(score -> answer.scores.add(score.logProbability()));

@@ -116,6 +116,6 @@ class SpeculativeDecodingTest {
         asking.scheduler.withDraftModel();
         asking.submit(1, 4, 3);
         asking.back();
-        assertEquals("1:4-6", asking.feed(new SchedulerInput.Guessed(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
+        assertEquals("1:4-6", asking.feed(new SchedulerInput.Drafted(1, asking.guess.line(), 5, List.of(ScriptedStages.TOKEN))));
     }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.Progress;
 import shoal.codec.wire.Provenance;
 import shoal.codec.wire.SamplingState;
@@ -46,7 +46,7 @@ final class AnswerOwnerTest {
         feed(new AnswerOwner.Input.Broken<>(1, "its process has ended."));
         tick();
         feed(new AnswerOwner.Input.Replied<>(id(1), null, ""));
-        feed(new AnswerOwner.Input.Replied<>(id(2), Duty.SERVING, ""));
+        feed(new AnswerOwner.Input.Replied<>(id(2), CoordinatorState.SERVING, ""));
         assertTrue(owner.isCurrent(2));
     }
 
@@ -90,7 +90,7 @@ final class AnswerOwnerTest {
         List<AnswerOwner.Effect<String>> last = List.of();
         while (owner.deadlineNanos() != Long.MAX_VALUE) {
             last = tick();
-            feed(new AnswerOwner.Input.Replied<>(id(1), Duty.NOT_READY, "it lacks a node"));
+            feed(new AnswerOwner.Input.Replied<>(id(1), CoordinatorState.NOT_READY, "it lacks a node"));
         }
         assertEquals(
                 List.of(new AnswerOwner.Effect.Fail<>(
@@ -114,7 +114,7 @@ final class AnswerOwnerTest {
                 feed(new AnswerOwner.Input.Begin<>(id(1))));
         feed(new AnswerOwner.Input.Known<>(List.of(id(2))));
         assertEquals("[Ask(b)]", Brief.of(tick()));
-        feed(new AnswerOwner.Input.Replied<>(id(1), Duty.SERVING, ""));
+        feed(new AnswerOwner.Input.Replied<>(id(1), CoordinatorState.SERVING, ""));
         assertEquals(now + 400 * MILLI, owner.deadlineNanos());
         assertEquals(
                 "[[Ask(b)], [], [], [Discover(), Ask(c)]]",
@@ -123,7 +123,7 @@ final class AnswerOwnerTest {
                 List.of(
                         new AnswerOwner.Effect.Stop<>(1),
                         new AnswerOwner.Effect.Start<>(2, id(2), new Progress(List.of(), Provenance.NONE, 1))),
-                feed(new AnswerOwner.Input.Replied<>(id(2), Duty.RECOVERING, "")));
+                feed(new AnswerOwner.Input.Replied<>(id(2), CoordinatorState.RECOVERING, "")));
         tick();
         token(2, 0, 10);
         assertEquals(now + 400 * MILLI, owner.deadlineNanos());
@@ -137,7 +137,7 @@ final class AnswerOwnerTest {
         assertEquals(now + 100 * MILLI, owner.deadlineNanos());
         while (now < 120_000 * MILLI) {
             tick();
-            feed(new AnswerOwner.Input.Replied<>(id(1), Duty.TAKING_OVER, ""));
+            feed(new AnswerOwner.Input.Replied<>(id(1), CoordinatorState.TAKING_OVER, ""));
         }
         assertEquals("[Discover(), Ask(b)]", Brief.of(tick()));
     }

@@ -118,7 +118,7 @@ class AuditTrailTest extends ScriptedNodes {
         feed(new EngineInput.Abort(1, ErrorCode.CANCELLED, "its client has gone"));
         submit(11, 20, 12, RequestFeature.RECEIPT);
         begin();
-        assertEquals("read 20-21; 11 PromptRead(16, []); 11 Token", backUntil("Token"));
+        assertEquals("read 20-21; 11 PromptPrefilled(16, []); 11 Token", backUntil("Token"));
         backUntil("read 30-31");
         assertEquals(7, last(RequestEvent.Token.class).index());
     }
@@ -131,6 +131,6 @@ class AuditTrailTest extends ScriptedNodes {
         submit(11, 20, 12, RequestFeature.RECEIPT);
         begin();
         backUntil("check");
-        assertTrue(pass().contains("PromptRead(16"));
+        assertTrue(pass().contains("PromptPrefilled(16"));
     }
 }

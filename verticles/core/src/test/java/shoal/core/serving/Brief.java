@@ -11,7 +11,7 @@ import org.junit.platform.commons.support.ReflectionSupport;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 
 /** Writes what a state machine has ordered so briefly that a test can spell it out. The nodes 0, 1, 2 … are a, b, c …. */
 public final class Brief {
@@ -37,7 +37,7 @@ public final class Brief {
             case null -> "null";
             case NodeId node -> node.toShortHex();
             case Epoch epoch -> "epoch " + epoch.number();
-            case LayerRange _, Way _, Pipeline _ -> value.toString();
+            case LayerRange _, PipelineRoute _, Pipeline _ -> value.toString();
             case Set<?> set -> set.stream().map(Brief::of).sorted().toList().toString();
             case List<?> list -> list.stream().map(Brief::of).toList().toString();
             case Map<?, ?> map -> spell(map.entrySet());

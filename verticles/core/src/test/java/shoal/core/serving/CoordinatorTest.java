@@ -25,12 +25,12 @@ import shoal.core.placement.Member;
 import shoal.core.placement.ModelParts;
 import shoal.core.placement.PlacementReconciler;
 import shoal.core.placement.Privacy;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.codec.wire.BatchHead;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 
 /** A model of one layer on node a. Node f is another coordinator. */
@@ -54,35 +54,35 @@ class CoordinatorTest extends ScriptedNodes {
         return 1000;
     }
 
-    private String tell(UpkeepInput news) {
+    private String tell(PlacementInput news) {
         return feed(new CoordinatorInput.Placement(news));
     }
 
-    private String elect(Succession.Input news) {
+    private String elect(LeaderElection.Input news) {
         return feed(new CoordinatorInput.Election(news));
     }
 
     private String backs(NodeId holder) {
-        return elect(new Succession.Input.Reported(id(0), new LivenessFrame.Lease(holder, 1, true, 0, 0)));
+        return elect(new LeaderElection.Input.Reported(id(0), new LivenessFrame.Lease(holder, 1, true, 0, 0)));
     }
 
     private String begin(boolean leads) {
-        tell(new UpkeepInput.Found(
+        tell(new PlacementInput.Found(
                 new ModelParts(CUT, List.of(1000L), CutCosts.even(CUT, 1, 1000), Privacy.NONE), CUT));
-        tell(new UpkeepInput.Came(new Member(id(0), 1064, null, Set.of(), Set.of(), "")));
+        tell(new PlacementInput.Came(new Member(id(0), 1064, null, Set.of(), Set.of(), "")));
         pages = 4;
-        return elect(new Succession.Input.Begin(leads));
+        return elect(new LeaderElection.Input.Begin(leads));
     }
 
     private void plan() {
         backs(self().id());
-        tell(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), CUT, List.of(id(0)), 0, 64));
+        tell(new PlacementInput.Planned(last(PlacementEffect.Plan.class).ticket(), CUT, List.of(id(0)), 0, 64));
     }
 
     private void sendCanary() {
         begin(true);
         plan();
-        tell(new UpkeepInput.Loaded(last(UpkeepEffect.Load.class).ticket()));
+        tell(new PlacementInput.Loaded(last(PlacementEffect.Load.class).ticket()));
         join();
     }
 
@@ -101,7 +101,7 @@ class CoordinatorTest extends ScriptedNodes {
         serve();
         assertEquals("SERVING READY", state());
         assertEquals(
-                new CoordinatorCard(id(0), "m", ModelFacts.UNKNOWN, Duty.SERVING, true, ""),
+                new CoordinatorStatus(id(0), "m", ModelFacts.UNKNOWN, CoordinatorState.SERVING, true, ""),
                 coordinator.card(id(0), "m", ModelFacts.UNKNOWN, nowNanos));
         assertEquals(
                 "warming up until the first request, for 4 s at most (coordinator.warmUpSeconds); read 0-2",
@@ -124,9 +124,9 @@ class CoordinatorTest extends ScriptedNodes {
         assertTrue(submit(2, 3, 1).endsWith("Watch([a])"));
         assertEquals(
                 "Waiting(the swarm waits for a node to join: its last one, a, is lost. Start a node.); node a, which ran layers 0-0, is lost: silent; 2 Interrupted; Discover(); waiting for a node to join, and has 0",
-                tell(new UpkeepInput.Went(id(0), "silent")));
+                tell(new PlacementInput.Went(id(0), "silent")));
         assertEquals("RECOVERING STUCK", state());
-        assertEquals(last(UpkeepEffect.Waiting.class).reason(), coordinator.waitingReason());
+        assertEquals(last(PlacementEffect.Waiting.class).reason(), coordinator.waitingReason());
     }
 
     /** Lets the running answers take a token every few seconds. */
@@ -162,7 +162,7 @@ class CoordinatorTest extends ScriptedNodes {
         assertTrue(coordinator.isIdle());
         assertEquals(1, coordinator.requestCount());
 
-        tell(new UpkeepInput.Room(false, true));
+        tell(new PlacementInput.Room(false, true));
         coordinator.awaitIdle(false);
         assertFalse((after(0) + join()).contains("3 Queued"), "it waits for the canary of the new stages");
         String passed = backUntil("3 Queued");
@@ -175,7 +175,7 @@ class CoordinatorTest extends ScriptedNodes {
     void theEndOfTheLastAnswerBeginsTheChangeAtOnce() {
         awaitIdleUnderAnAnswer();
         coordinator.awaitIdle(false);
-        tell(new UpkeepInput.Room(false, true));
+        tell(new PlacementInput.Room(false, true));
         answerFor(AdmissionPause.PATIENCE);
         assertEquals("2 Accepted", submit(2, 3, 1));
         String end = backUntil("1 Finished");
@@ -184,17 +184,17 @@ class CoordinatorTest extends ScriptedNodes {
 
     /** A second node takes minutes to fetch the layer. */
     private void beginLongMove() {
-        tell(new UpkeepInput.Came(new Member(id(1), 1064, null, Set.of(), Set.of(), "")));
-        elect(new Succession.Input.Reported(id(1), new LivenessFrame.Lease(self().id(), 1, true, 0, 0)));
-        tell(new UpkeepInput.WantsToLeave(id(0)));
-        tell(new UpkeepInput.Planned(last(UpkeepEffect.Plan.class).ticket(), CUT, List.of(id(1)), 0, 64));
-        assertEquals(id(1), last(UpkeepEffect.Load.class).node());
+        tell(new PlacementInput.Came(new Member(id(1), 1064, null, Set.of(), Set.of(), "")));
+        elect(new LeaderElection.Input.Reported(id(1), new LivenessFrame.Lease(self().id(), 1, true, 0, 0)));
+        tell(new PlacementInput.WantsToLeave(id(0)));
+        tell(new PlacementInput.Planned(last(PlacementEffect.Plan.class).ticket(), CUT, List.of(id(1)), 0, 64));
+        assertEquals(id(1), last(PlacementEffect.Load.class).node());
     }
 
     @Test
     void noRequestIsHeldBackWhileTheChangeWaitsForAMove() {
         awaitIdleUnderAnAnswer();
-        tell(new UpkeepInput.Room(false, true));
+        tell(new PlacementInput.Room(false, true));
         beginLongMove();
         answerFor(AdmissionPause.PATIENCE);
         assertTrue(submit(2, 3, 1).contains("2 Queued"));
@@ -296,7 +296,7 @@ class CoordinatorTest extends ScriptedNodes {
         assertEquals(Integer.MAX_VALUE, coordinator.contextLength());
         serve();
         assertEquals(1000, coordinator.contextLength());
-        tell(new UpkeepInput.Planned(last(UpkeepEffect.Improve.class).ticket(), List.of(), List.of(), 0, 0));
+        tell(new PlacementInput.Planned(last(PlacementEffect.Improve.class).ticket(), List.of(), List.of(), 0, 0));
         assertTrue(submit(1, 90, 10).endsWith("Improve"));
         assertEquals(
                 "the machines hold a context of 64 tokens now, and a longer answer waits for more memory",
@@ -325,7 +325,7 @@ class CoordinatorTest extends ScriptedNodes {
         after(18);
         assertEquals("NOT_READY STUCK", state());
         backs(self().id());
-        tell(new UpkeepInput.NotPlanned(last(UpkeepEffect.Plan.class).ticket(), "too little memory", true));
+        tell(new PlacementInput.NotPlanned(last(PlacementEffect.Plan.class).ticket(), "too little memory", true));
         assertEquals("NOT_READY LACKS_ROOM", state());
     }
 
@@ -341,7 +341,7 @@ class CoordinatorTest extends ScriptedNodes {
         assertEquals(
                 "the swarm is not ready here: this coordinator stands by for coordinator f.",
                 Brief.of(coordinator.whyNotReady()));
-        assertEquals("Unfollow(f); Watch([a])", elect(new Succession.Input.Ended(id(5))));
+        assertEquals("Unfollow(f); Watch([a])", elect(new LeaderElection.Input.Ended(id(5))));
         assertEquals("TAKING_OVER STARTING", state());
         assertEquals("Leads(4, Provenance(cpu, true))", backs(null));
         assertEquals("TAKING_OVER LOADING", state());
@@ -384,7 +384,7 @@ class CoordinatorTest extends ScriptedNodes {
     @Test
     void aNodeThatWantedToLeaveBeforeItBackedTheLeaderIsLetGo() {
         begin(true);
-        tell(new UpkeepInput.WantsToLeave(id(0)));
+        tell(new PlacementInput.WantsToLeave(id(0)));
         assertTrue(backs(self().id()).contains("Relieve(a)"));
     }
 }

@@ -87,7 +87,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
                 "read 4000-4256",
                 feed(mover(NUMBER).restored(last(KvMover.Restore.class).prefix().session(), 4000, true)));
         assertEquals(
-                "1 PromptRead(4000, []); keep as by batch: any at [null]; 1 Token; 1 Finished LENGTH inexact",
+                "1 PromptPrefilled(4000, []); keep as by batch: any at [null]; 1 Token; 1 Finished LENGTH inexact",
                 backUntil("Finished"));
     }
 
@@ -129,7 +129,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
         assertTrue(place(2).contains("restore"));
         assertEquals("", restored(0), "the old stages were closed under it");
         restored(384);
-        assertTrue(backUntil("Finished").contains("PromptRead(384"));
+        assertTrue(backUntil("Finished").contains("PromptPrefilled(384"));
     }
 
     @Test
@@ -159,7 +159,7 @@ class ExternalKvCacheTest extends ScriptedNodes {
         submit(1, 2000, 1);
         restored(0);
         submit(11, 700, 1);
-        assertTrue(backUntil("11 Token").contains("11 PromptRead(688"));
+        assertTrue(backUntil("11 Token").contains("11 PromptPrefilled(688"));
     }
 
     @Test

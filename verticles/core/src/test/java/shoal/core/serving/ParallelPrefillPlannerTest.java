@@ -12,13 +12,13 @@ import org.junit.jupiter.api.Test;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
 import shoal.core.placement.NodeSpeeds;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 
 /** Node a answers with 12 layers, of which each takes 100 µs for a token. */
 class ParallelPrefillPlannerTest extends PlainSurroundings {
     private static final LayerRange ALL = new LayerRange(0, 11);
 
-    private final Pipeline answering = pipeline(new Way(Epoch.FIRST, List.of(ALL), List.of(id(0))));
+    private final Pipeline answering = pipeline(new PipelineRoute(Epoch.FIRST, List.of(ALL), List.of(id(0))));
     private final NodeSpeeds speeds = new NodeSpeeds();
 
     private ParallelPrefillPlanner planner(Set<Integer> bound, double... answerSpeeds) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Epoch;
 import shoal.codec.base.LayerRange;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.codec.wire.ErrorCode;
 
 /** Node a answers with all 8 layers, and b has them too. A token takes 8 ms, and has 8 kB of KV cache. */
@@ -44,7 +44,7 @@ class ParallelPrefillTest extends ScriptedNodes {
     /** Returns the reply to the first chunk. */
     private String begin(int tokens) {
         tokenMicros = 1000;
-        feed(new EngineInput.Move(pipeline(new Way(epoch, List.of(ALL), List.of(id(0)))), true));
+        feed(new EngineInput.Move(pipeline(new PipelineRoute(epoch, List.of(ALL), List.of(id(0)))), true));
         join();
         feed(new EngineInput.Spares(List.of(contact(id(1)))));
         submit(1, tokens, 1);

@@ -24,7 +24,7 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.core.draft.Proposal;
 import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.testkit.cluster.SimSurroundings;
 import shoal.codec.wire.BatchHead;
 import shoal.codec.wire.SamplingState;
@@ -53,7 +53,7 @@ public class PlainSurroundings extends SimSurroundings {
     /** Each of these nodes has one layer. */
     public Pipeline pipeline(Epoch epoch, IntStream numbers) {
         List<NodeId> nodes = numbers.mapToObj(PlainSurroundings::id).toList();
-        return pipeline(new Way(
+        return pipeline(new PipelineRoute(
                 epoch,
                 IntStream.range(0, nodes.size())
                         .mapToObj(layer -> new LayerRange(layer, layer))
@@ -108,7 +108,7 @@ public class PlainSurroundings extends SimSurroundings {
     }
 
     @Override
-    public Pipeline pipeline(Way route) {
+    public Pipeline pipeline(PipelineRoute route) {
         return pipeline(route, PlainSurroundings::contact);
     }
 

@@ -36,9 +36,9 @@ class RequestFeatureTest {
     @Test
     void aFeatureThatIsDroppedExcludesNoOther() {
         assertEquals(
-                Set.of(RequestFeature.IMAGES, RequestFeature.KV_REPLICAS),
+                Set.of(RequestFeature.IMAGES, RequestFeature.KV_BACKUPS),
                 RequestFeature.granted(
-                        Set.of(RequestFeature.IMAGES, RequestFeature.AUDITS, RequestFeature.KV_REPLICAS)));
+                        Set.of(RequestFeature.IMAGES, RequestFeature.AUDITS, RequestFeature.KV_BACKUPS)));
     }
 
     @ParameterizedTest

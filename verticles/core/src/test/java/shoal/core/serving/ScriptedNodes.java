@@ -20,7 +20,7 @@ import shoal.codec.command.Result;
 import shoal.core.scheduling.EmbeddingQueue;
 import shoal.core.failover.Journal;
 import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.UpkeepEffect;
+import shoal.core.placement.PlacementEffect;
 import shoal.core.prefix.KvTransferPlanner;
 import shoal.core.prefix.PageHashes;
 import shoal.codec.wire.BatchHead;
@@ -192,7 +192,7 @@ class ScriptedNodes extends PlainSurroundings {
             case EngineEffect.Tell tell -> tell.request() + " " + Brief.of(take(tell.event()));
             case RequestEvent.Finished end ->
                 "Finished " + end.reason() + (end.provenance().exact() ? "" : " inexact");
-            case RequestEvent.Failed _, RequestEvent.PromptRead _ -> effect;
+            case RequestEvent.Failed _, RequestEvent.PromptPrefilled _ -> effect;
             case RequestEvent _ -> effect.getClass().getSimpleName();
             case EngineEffect.AskKv question -> take(meaning(question));
             case EngineEffect.Send send -> take(send.frame());
@@ -218,14 +218,14 @@ class ScriptedNodes extends PlainSurroundings {
             case EngineEffect.Check check ->
                 "check " + check.start() + "-" + check.tokens().size();
             case EngineEffect.Note note -> note.text();
-            case CoordinatorEffect.Placement(UpkeepEffect wish) -> take(wish);
-            case UpkeepEffect.Note note -> note.text();
-            case CoordinatorEffect.Ready _, UpkeepEffect.Plan _, UpkeepEffect.Improve _ ->
+            case CoordinatorEffect.Placement(PlacementEffect wish) -> take(wish);
+            case PlacementEffect.Note note -> note.text();
+            case CoordinatorEffect.Ready _, PlacementEffect.Plan _, PlacementEffect.Improve _ ->
                 effect.getClass().getSimpleName();
             case Frame _,
                     EngineEffect.Proven _,
                     EngineEffect.Experts _,
-                    UpkeepEffect.StandBy _,
+                    PlacementEffect.StandBy _,
                     CoordinatorEffect.Look _ -> "";
             default -> effect;
         };

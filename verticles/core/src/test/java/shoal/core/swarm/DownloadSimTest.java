@@ -328,20 +328,20 @@ class DownloadSimTest {
 
     @Test
     void firstCopiesComeBackWhenTheirHolderLeaves() {
-        FirstCopies copies = new FirstCopies(8);
+        SuperSeeding copies = new SuperSeeding(8);
         PeerKey one = new PeerKey(1);
         PeerKey two = new PeerKey(2);
         copies.give(one, 0, 4);
         assertTrue(copies.mayGive(one, 0, 4, 0));
         assertTrue(!copies.mayGive(two, 3, 2, Long.MAX_VALUE / 2)); // it is not even sent
         assertTrue(copies.mayGive(two, 4, 4, 0));
-        assertEquals(List.of(new FirstCopies.Range(0, 4)), copies.placedWithOthers(two));
+        assertEquals(List.of(new SuperSeeding.Range(0, 4)), copies.placedWithOthers(two));
         assertEquals(List.of(), copies.placedWithOthers(one));
         copies.sent(one, 0, 4, 100);
-        assertTrue(!copies.mayGive(two, 0, 1, 100 + FirstCopies.FIRST_COPY_PATIENCE_NANOS - 1));
-        assertTrue(copies.mayGive(two, 0, 1, 100 + FirstCopies.FIRST_COPY_PATIENCE_NANOS));
+        assertTrue(!copies.mayGive(two, 0, 1, 100 + SuperSeeding.FIRST_COPY_PATIENCE_NANOS - 1));
+        assertTrue(copies.mayGive(two, 0, 1, 100 + SuperSeeding.FIRST_COPY_PATIENCE_NANOS));
         copies.give(two, 4, 4);
-        assertTrue(copies.mayGive(two, 0, 1, 100 + FirstCopies.PATIENCE_NANOS)); // nothing is left that nobody has
+        assertTrue(copies.mayGive(two, 0, 1, 100 + SuperSeeding.PATIENCE_NANOS)); // nothing is left that nobody has
         copies.takeBack(two, 4, 4);
         assertTrue(copies.mayGive(one, 4, 4, 0));
         copies.left(one);
@@ -372,15 +372,15 @@ class DownloadSimTest {
     /** Where holders take long, it is their machines' doing, and another copy would only make them slower. */
     @Test
     void aHolderHasAsMuchTimeAsHoldersTake() {
-        FirstCopies copies = new FirstCopies(101);
+        SuperSeeding copies = new SuperSeeding(101);
         PeerKey one = new PeerKey(1);
         PeerKey two = new PeerKey(2);
         copies.give(one, 0, 101);
         copies.sent(one, 0, 101, 0);
-        assertTrue(copies.mayGive(two, 100, 1, FirstCopies.PATIENCE_NANOS));
-        copies.has(one, 0, 100, FirstCopies.PATIENCE_NANOS / 2);
-        assertTrue(!copies.mayGive(two, 100, 1, 3 * FirstCopies.PATIENCE_NANOS));
-        assertTrue(copies.mayGive(two, 100, 1, FirstCopies.FIRST_COPY_PATIENCE_NANOS));
+        assertTrue(copies.mayGive(two, 100, 1, SuperSeeding.PATIENCE_NANOS));
+        copies.has(one, 0, 100, SuperSeeding.PATIENCE_NANOS / 2);
+        assertTrue(!copies.mayGive(two, 100, 1, 3 * SuperSeeding.PATIENCE_NANOS));
+        assertTrue(copies.mayGive(two, 100, 1, SuperSeeding.FIRST_COPY_PATIENCE_NANOS));
     }
 
     @ParameterizedTest
@@ -398,7 +398,7 @@ class DownloadSimTest {
     /** What others say they have is not given again because the first holder left, and not soon in any case. */
     @Test
     void firstCopiesThatHaveSpreadAreNotGivenAgain() {
-        FirstCopies copies = new FirstCopies(4);
+        SuperSeeding copies = new SuperSeeding(4);
         PeerKey one = new PeerKey(1);
         PeerKey two = new PeerKey(2);
         PeerKey three = new PeerKey(3);
@@ -408,8 +408,8 @@ class DownloadSimTest {
         copies.has(two, 1, 1, 1);
         copies.left(one);
         assertTrue(copies.mayGive(three, 0, 1, 1), "nobody has it any more");
-        assertTrue(!copies.mayGive(three, 1, 2, FirstCopies.SPREAD_PATIENCE_NANOS - 1));
-        assertTrue(copies.mayGive(three, 1, 2, FirstCopies.SPREAD_PATIENCE_NANOS));
+        assertTrue(!copies.mayGive(three, 1, 2, SuperSeeding.SPREAD_PATIENCE_NANOS - 1));
+        assertTrue(copies.mayGive(three, 1, 2, SuperSeeding.SPREAD_PATIENCE_NANOS));
         copies.left(two);
         assertTrue(copies.mayGive(three, 1, 2, 1), "the last who had it is gone too");
     }

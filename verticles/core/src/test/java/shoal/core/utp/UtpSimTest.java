@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import shoal.codec.base.ByteWriter;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.SeedSource;
 import shoal.testkit.sim.SimMachine;
 import shoal.testkit.sim.SimNetwork;
@@ -59,7 +59,7 @@ class UtpSimTest {
         void drive(UtpConnection connection) {
             long offset = name.equals("a") ? (1L << 32) * 1_000 - 2_000_000_000L : (1L << 31) * 1_000 - 30_000_000L;
             machine = simulation.drive(
-                    new Machine<>() {
+                    new StateMachine<>() {
                         @Override
                         public List<UtpConnection.Effect> handle(UtpConnection.Input input, long nowNanos) {
                             return connection.handle(input, nowNanos + offset);

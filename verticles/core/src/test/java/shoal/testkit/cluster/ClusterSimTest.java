@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.core.models.Pulls;
-import shoal.core.lifecycle.ResidencyEffect;
+import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.KvMover;
@@ -104,7 +104,7 @@ class ClusterSimTest {
         var unreached = new HashSet<Object>();
         Stream.of(Scenario.Kind.class, Scenario.Trait.class, Class.forName("shoal.core.serving.RequestState$Status"))
                 .forEach(kind -> unreached.addAll(List.of(kind.getEnumConstants())));
-        Stream.of(CoordinatorEffect.class, RequestEvent.class, ResidencyEffect.class, Pulls.Effect.class)
+        Stream.of(CoordinatorEffect.class, RequestEvent.class, LifecycleEffect.class, Pulls.Effect.class)
                 .flatMap(ClusterSimTest::records)
                 .forEach(unreached::add);
         unreached.removeAll(UNSEEN);

@@ -109,7 +109,7 @@ class KvCacheSimTest {
                         switch (event) {
                             case RequestEvent.Token token ->
                                 tokens.add(token.token().id());
-                            case RequestEvent.PromptRead(int reused, var _) -> cached = reused;
+                            case RequestEvent.PromptPrefilled(int reused, var _) -> cached = reused;
                             default -> isOver |= event instanceof RequestEvent.End;
                         }
                     });

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.core.member.ControlPlane;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.testkit.cluster.Scenario.Kind;
 import shoal.codec.base.SeedSource;
 
@@ -161,13 +161,13 @@ final class OfficeSimTest {
         assertTrue(!answer.isOver());
         office.runFor(lost == 15 ? 8 : 40);
         assertTrue(answer.isOver(), office::toString);
-        SimResidency last = office.cluster.models.machines.get(office.cluster.hosts.getLast());
-        var shown = new ArrayList<CoordinatorCard>();
+        SimModelLifecycle last = office.cluster.models.machines.get(office.cluster.hosts.getLast());
+        var shown = new ArrayList<CoordinatorStatus>();
         last.confirm(() -> shown.addAll(last.clusterState().speakers()));
         office.runFor(4);
         assertEquals(
                 List.of(office.cluster.leader().id),
-                shown.stream().map(CoordinatorCard::coordinator).toList(),
+                shown.stream().map(CoordinatorStatus::coordinator).toList(),
                 "whom status asks");
         office.assertSettles();
     }

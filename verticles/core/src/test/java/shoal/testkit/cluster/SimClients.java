@@ -137,7 +137,7 @@ final class SimClients {
                         coordinator.nextId(), "", Request.Audience.STREAM, Set.of(), prompt, most, Sampling.GREEDY),
                 event -> {
                     switch (event) {
-                        case RequestEvent.PromptRead read -> answer.cached = read.cached();
+                        case RequestEvent.PromptPrefilled read -> answer.cached = read.cached();
                         case RequestEvent.Token token -> {
                             if (answer.tokens.isEmpty()) {
                                 answer.firstSeconds = now() - begun;

@@ -16,7 +16,7 @@ import java.lang.constant.ConstantDescs;
 import java.lang.constant.MethodTypeDesc;
 import java.util.Collection;
 import java.util.List;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Loads {@code codec} again, with a counter in each method, loop and copy of a collection. Unlike a time, the count is the same in every
@@ -47,7 +47,7 @@ public final class StepCounter extends ClassLoader {
     }
 
     /** Each driver asks for the deadline after an input, so that counts too. */
-    public static List<?> handle(Machine<Object, ?> machine, Object input, long nowNanos) {
+    public static List<?> handle(StateMachine<Object, ?> machine, Object input, long nowNanos) {
         long before = steps;
         List<?> effects = machine.handle(input, nowNanos);
         machine.deadlineNanos();
@@ -59,7 +59,7 @@ public final class StepCounter extends ClassLoader {
     protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
         if (!name.startsWith("shoal.")
                 || name.equals(StepCounter.class.getName())
-                || name.equals(Machine.class.getName())) {
+                || name.equals(StateMachine.class.getName())) {
             return super.loadClass(name, resolve);
         }
         if (findLoadedClass(name) instanceof Class<?> known) {
@@ -96,7 +96,7 @@ public final class StepCounter extends ClassLoader {
     private static void report(CodeBuilder code, CodeElement element) {
         if (element instanceof InvokeInstruction call
                 && call.name().equalsString("handle")
-                && call.owner().asSymbol().equals(ClassDesc.of(Machine.class.getName()))) {
+                && call.owner().asSymbol().equals(ClassDesc.of(StateMachine.class.getName()))) {
             code.invokestatic(
                     SELF,
                     "handle",

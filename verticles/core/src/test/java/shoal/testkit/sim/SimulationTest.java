@@ -14,7 +14,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 @Tag("serving-seeds")
 class SimulationTest {
@@ -114,7 +114,7 @@ class SimulationTest {
     }
 
     /** Ticks every 10 ns, three times; each effect feeds the machine again while effects are carried out. */
-    private static final class Ticker implements Machine<String, String> {
+    private static final class Ticker implements StateMachine<String, String> {
         private long deadline = 10;
         private boolean inside;
 

@@ -57,7 +57,7 @@ public final class LocalGenerator implements AutoCloseable {
     private final Tokenizer tokenizer;
     private final List<Stage> stages;
     private final int chunk;
-    private final @Nullable DraftBlock draftBlock;
+    private final @Nullable MtpDrafter draftBlock;
     private final DraftPolicy draftPolicy = new DraftPolicy();
     private final boolean needsSnapshots;
     private @Nullable PromptSource source;
@@ -68,7 +68,7 @@ public final class LocalGenerator implements AutoCloseable {
         this.tokenizer = tokenizer;
         this.stages = stages;
         this.chunk = chunk;
-        draftBlock = DraftBlock.of(stages.getLast());
+        draftBlock = MtpDrafter.of(stages.getLast());
         needsSnapshots = stages.stream().anyMatch(stage -> stage.memory().snapshotBytes() > 0);
     }
 
@@ -295,7 +295,7 @@ public final class LocalGenerator implements AutoCloseable {
             Sampling sampling = request.sampling().banning(tokenizer.suppressed());
             this.sampler = Sampler.of(sampling, tokenizer)
                     .on(stages.getLast().compiled().threads());
-            this.guessing = draftBlock == null ? sampler : DraftBlock.samplerLike(sampling);
+            this.guessing = draftBlock == null ? sampler : MtpDrafter.samplerLike(sampling);
             this.history = new TokenHistory(request.prompt());
             this.drafts = new LocalDrafts(draftPolicy, clock, request, tokenizer, history);
             // Guesses change no token, so no answer waits for the draft block's weights.
@@ -375,7 +375,7 @@ public final class LocalGenerator implements AutoCloseable {
 
         private int[] draft(int windowSize) {
 
-            DraftBlock.Text block = context.blockText;
+            MtpDrafter.Text block = context.blockText;
             // The context shifts as soon as it is full, also behind a draft that is all right.
             int room = Math.min(contextLength() - windowSize, request.maxTokens() - tokens.size()) - 1;
             int most = Math.clamp(room, 0, longestDraft());
@@ -461,7 +461,7 @@ public final class LocalGenerator implements AutoCloseable {
         private float[] lastRow = new float[0];
 
         private final SnapshotPlan plan = new SnapshotPlan();
-        private DraftBlock.@Nullable Text blockText;
+        private MtpDrafter.@Nullable Text blockText;
         private @Nullable PictureFeed pictures;
         private long computed;
 

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.Kernels;
 import shoal.bridge.kernel.SequenceMemory;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Corrections;
 import shoal.engine.model.Stage;
@@ -103,7 +103,7 @@ public final class Recomputation implements AutoCloseable {
         return setup.arithmetic().corrected() == Arithmetic.Corrected.YES;
     }
 
-    /** Opens the layers as the stage had them. The kernels must keep {@link SumOrder}. */
+    /** Opens the layers as the stage had them. The kernels must keep {@link ReductionOrder}. */
     public static Stage open(TensorSource file, StageSetup setup, Kernels kernels) {
         Architectures.requireGenerator(file.header());
         return Architectures.open(

@@ -3,7 +3,7 @@ package shoal.engine.model;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.CompiledStage;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.base.Arithmetic;
 import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
@@ -11,7 +11,7 @@ import shoal.codec.gguf.Gguf;
 /** Finds the {@link Arithmetic} of a stage in what it was opened with. */
 public final class StageArithmetic {
     /** Of a CPU with an F16 cache, for a model that needs no correction. */
-    public static final Arithmetic CPU = Arithmetic.parse(SumOrder.NAME);
+    public static final Arithmetic CPU = Arithmetic.parse(ReductionOrder.NAME);
 
     private StageArithmetic() {}
 

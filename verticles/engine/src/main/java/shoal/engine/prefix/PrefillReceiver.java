@@ -11,7 +11,7 @@ import shoal.bridge.kernel.SequenceMemory;
 import shoal.codec.base.MalformedException;
 import shoal.core.prefix.PrefillMessage;
 
-/** Fills an empty sequence from the blocks of a {@link PrefillReader}, chunk by chunk. It takes them in that order alone. */
+/** Fills an empty sequence from the blocks of a {@link RemotePrefiller}, chunk by chunk. It takes them in that order alone. */
 public final class PrefillReceiver {
     /** Gives the next block; it blocks. */
     @FunctionalInterface

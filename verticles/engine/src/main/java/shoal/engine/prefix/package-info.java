@@ -1,4 +1,4 @@
-/** Moves what a model remembers of a prompt between sequences, prefix files and the blocks of a remote prefill. Start at {@code PrefixView} and {@code PrefillReader}. */
+/** Moves what a model remembers of a prompt between sequences, prefix files and the blocks of a remote prefill. Start at {@code PrefixView} and {@code RemotePrefiller}. */
 @NullMarked
 package shoal.engine.prefix;
 

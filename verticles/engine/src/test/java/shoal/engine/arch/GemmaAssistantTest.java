@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.SharedData;
-import shoal.engine.generate.DraftBlock;
-import shoal.engine.generate.DraftBlocks;
+import shoal.engine.generate.MtpDrafter;
+import shoal.engine.generate.MtpModels;
 import shoal.engine.generate.GenerationRequest;
 import shoal.engine.generate.LocalGenerator;
 import shoal.bridge.kernel.Kernels;
@@ -65,9 +65,9 @@ class GemmaAssistantTest {
     /** Shows the block a text in two batches. It sees nothing of the tokens before {@code unseen}. */
     private static float[] logitsOfThirdGuess(
             Chain chain, int[] tokens, int unseen, int following, int @Nullable [] guesses) {
-        DraftBlock block = Objects.requireNonNull(DraftBlock.of(chain.last()));
+        MtpDrafter block = Objects.requireNonNull(MtpDrafter.of(chain.last()));
         List<SequenceMemory> sequence = chain.open();
-        try (DraftBlock.Text text = block.open()) {
+        try (MtpDrafter.Text text = block.open()) {
             int[] ends = {0, unseen, tokens.length - 5, tokens.length};
             for (int i = unseen > 0 ? 0 : 1; i < 3; i++) {
                 chain.run(
@@ -82,7 +82,7 @@ class GemmaAssistantTest {
             if (guesses != null) {
                 assertArrayEquals(guesses, guessed);
             }
-            return DraftBlocks.lastLogits(block, chain.last().outputWidth());
+            return MtpModels.lastLogits(block, chain.last().outputWidth());
         }
     }
 

@@ -60,7 +60,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.gguf.Gguf;
 import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.TensorInfo;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Serves;
 
 /** A group gives the bits of one process, whatever its size and whenever a helper dies. Each helper has only its own rows. */
@@ -101,10 +101,10 @@ class GroupTest {
     }
 
     /** Shares that differ, so that heads and rows fall unevenly. */
-    private static Deal uneven(int members) {
-        return new Deal(IntStream.range(1, members)
-                .map(rank -> Deal.WHOLE * (rank % 2 == 0 ? 3 : 4) / (4 * members))
-                .mapToObj(share -> new Deal.Share(share, share + 16))
+    private static RowShares uneven(int members) {
+        return new RowShares(IntStream.range(1, members)
+                .map(rank -> RowShares.WHOLE * (rank % 2 == 0 ? 3 : 4) / (4 * members))
+                .mapToObj(share -> new RowShares.Share(share, share + 16))
                 .toList());
     }
 
@@ -116,7 +116,7 @@ class GroupTest {
         final List<HeldRows> held = new ArrayList<>();
         int losses;
 
-        Group(ModelFile file, Stage stage, StageSettings settings, Deal deal) {
+        Group(ModelFile file, Stage stage, StageSettings settings, RowShares deal) {
             this(file, stage, settings, deal, null, Serves.ALL);
         }
 
@@ -125,7 +125,7 @@ class GroupTest {
                 ModelFile file,
                 Stage stage,
                 StageSettings settings,
-                Deal deal,
+                RowShares deal,
                 @Nullable MatrixDevice device,
                 Serves serves) {
             leader = GroupLeader.of(stage.compiled(), deal, true, serves);
@@ -394,7 +394,7 @@ class GroupTest {
                             MatrixDevice device = gpu.openMatrixDevice();
                             var chain = new Chain(file, settings)) {
                         List<float[]> alone = session(chain);
-                        try (var group = new Group(file, chain.last(), settings, Deal.even(3), device, Serves.ALL)) {
+                        try (var group = new Group(file, chain.last(), settings, RowShares.even(3), device, Serves.ALL)) {
                             List<float[]> together = session(chain);
                             for (int i = 0; i < alone.size(); i++) {
                                 assertArrayEquals(alone.get(i), together.get(i), 1e-4f, "batch " + i);
@@ -439,7 +439,7 @@ class GroupTest {
             // An odd step lets both helpers die.
             int step = IS_DEEP || recipe.equals("llama-tiny") ? 1 : 5;
             for (int message = recipe.length() % step; died; message += step) {
-                try (var group = new Group(file, chain.last(), settings(), Deal.even(3))) {
+                try (var group = new Group(file, chain.last(), settings(), RowShares.even(3))) {
                     QueueMesh victim = group.meshes.get(1 + message % 2);
                     victim.dieAt(message);
                     assertSame(alone, work.apply(chain), "death at message " + message);
@@ -456,7 +456,7 @@ class GroupTest {
         try (ModelFile file = random(Recipe.of("llama-tiny"), FileType.Q8_0);
                 var chain = new Chain(file, settings())) {
             float[] alone = chain.logits(tokens(3, 1));
-            try (var group = new Group(file, chain.last(), settings(), Deal.even(2))) {
+            try (var group = new Group(file, chain.last(), settings(), RowShares.even(2))) {
                 group.held.get(group.held.size() / 2).bytes().fill((byte) -1);
                 assertArrayEquals(alone, chain.logits(tokens(3, 1)));
                 assertEquals(1, group.losses);
@@ -472,7 +472,7 @@ class GroupTest {
             List<SequenceMemory> same = chain.open();
             chain.run(Batch.Wanted.NONE, new Chain.Part(one, 0, tokens(41, 1)), new Chain.Part(same, 0, tokens(41, 1)));
             float[] alone = chain.run(Batch.Wanted.LAST, new Chain.Part(same, 41, tokens(1, 2)));
-            try (var group = new Group(file, chain.last(), settings(), Deal.even(2))) {
+            try (var group = new Group(file, chain.last(), settings(), RowShares.even(2))) {
                 assertArrayEquals(alone, chain.run(Batch.Wanted.LAST, new Chain.Part(one, 41, tokens(1, 2))));
                 assertEquals(List.of(1L, 1L), group.leader.figures().tokens());
                 assertEquals(
@@ -488,7 +488,7 @@ class GroupTest {
         try (ModelFile file = random(Recipe.of("llama-tiny"), FileType.Q8_0);
                 var chain = new Chain(file, settings())) {
             List<float[]> alone = session(chain);
-            try (var group = new Group(file, chain.last(), settings(), Deal.even(2), null, serves)) {
+            try (var group = new Group(file, chain.last(), settings(), RowShares.even(2), null, serves)) {
                 assertSame(alone, session(chain), serves.toString());
                 assertEquals(List.of(108L, helped), group.leader.figures().tokens());
             }

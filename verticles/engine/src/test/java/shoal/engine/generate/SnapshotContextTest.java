@@ -154,9 +154,9 @@ class SnapshotContextTest {
                 Stage stage = Architectures.open(
                         file, Architectures.config(file.header()).allLayers(), StageSettings.of(kernels));
                 SequenceMemory memory = stage.openSequence()) {
-            DraftBlock block = DraftBlock.of(stage);
-            Sampler greedy = DraftBlock.samplerLike(Sampling.GREEDY);
-            try (DraftBlock.Text text = block.open()) {
+            MtpDrafter block = MtpDrafter.of(stage);
+            Sampler greedy = MtpDrafter.samplerLike(Sampling.GREEDY);
+            try (MtpDrafter.Text text = block.open()) {
                 for (int from = 0; from < prompt.length; from += 5) {
                     int end = Math.min(prompt.length, from + 5);
                     int[] ids = Arrays.copyOf(Arrays.copyOfRange(prompt, from, end), end - from + 2);
@@ -168,7 +168,7 @@ class SnapshotContextTest {
                     text.follow(from, ids.length, 0);
                     text.guess(end, 1, from == 0 ? 3 : 0, greedy);
                 }
-                try (DraftBlock.Text fork = text.fork(prompt.length)) {
+                try (MtpDrafter.Text fork = text.fork(prompt.length)) {
                     fork.guess(prompt.length, draft.path("following").asInt(), 1, greedy);
                 }
             }

@@ -15,7 +15,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.Pieces;
 import shoal.core.swarm.Bitfield;
-import shoal.core.swarm.FirstCopies;
+import shoal.core.swarm.SuperSeeding;
 import shoal.codec.wire.Frame;
 import shoal.verticles.driver.StateMachineDriver;
 import shoal.verticles.store.StoredFile;
@@ -35,7 +35,7 @@ final class SeededFile {
     /**
      * The placement of first copies. It is null for a file that this process fetched, which it trades like any peer.
      */
-    @Nullable FirstCopies firstCopies;
+    @Nullable SuperSeeding firstCopies;
 
     final Set<UploadSession> followers = new LinkedHashSet<>();
 

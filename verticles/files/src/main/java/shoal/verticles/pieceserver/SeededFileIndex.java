@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Hash256;
 import shoal.codec.metainfo.InfoHash;
 import shoal.codec.metainfo.Metainfo;
-import shoal.core.swarm.FirstCopies;
+import shoal.core.swarm.SuperSeeding;
 import shoal.core.swarm.PeerKey;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -113,7 +113,7 @@ final class SeededFileIndex {
             now.names.add(file.metainfo());
         }
         if (known == null && file.isWhole()) {
-            now.firstCopies = new FirstCopies(file.metainfo().pieces().count());
+            now.firstCopies = new SuperSeeding(file.metainfo().pieces().count());
         } else if (known != null) {
             now.firstCopies = known.firstCopies;
             now.verified.or(known.verified);

@@ -6,8 +6,8 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
-import shoal.core.lifecycle.ResidencyEffect;
-import shoal.core.lifecycle.ResidencyInput;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
 import shoal.core.lifecycle.Runner;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.bus.BusAddresses;
@@ -44,16 +44,16 @@ public final class LocalCoordinators {
     void start(Profile profile) throws IOException {
         start(
                 new CoordinatorConfig(profile, ModelPreset.NONE, ModelOrigin.BOOTSTRAP, true, true, List::of),
-                new ResidencyEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
+                new LifecycleEffect.Start(0, "", !profile.coordinator().standby(), false, List.of()),
                 runner -> process.bus()
                         .tell(
                                 BusAddresses.CLUSTER_STATE_UPDATES,
-                                new ResidencyInput.Cards(
+                                new LifecycleInput.Cards(
                                         process.peers().nodeId(),
                                         Stream.ofNullable(runner.card()).toList())));
     }
 
-    public synchronized void start(CoordinatorConfig wish, ResidencyEffect.Start task, Consumer<Runner> listener)
+    public synchronized void start(CoordinatorConfig wish, LifecycleEffect.Start task, Consumer<Runner> listener)
             throws IOException {
         if (closed) {
             return;
@@ -72,11 +72,11 @@ public final class LocalCoordinators {
         list();
     }
 
-    public void steer(ResidencyEffect.Steer order) {
+    public void steer(LifecycleEffect.Steer order) {
         find(order.file()).ifPresent(each -> each.bus().tell(BusAddresses.STEER, order));
     }
 
-    public synchronized void stop(ResidencyEffect.Stop order) {
+    public synchronized void stop(LifecycleEffect.Stop order) {
         find(order.file()).ifPresent(each -> {
             process.await(each.bus().ask(BusAddresses.RETIRE, order).otherwiseEmpty());
             undeploy(each);

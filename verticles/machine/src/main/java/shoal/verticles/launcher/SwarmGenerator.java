@@ -187,7 +187,7 @@ final class SwarmGenerator implements TabGenerator {
             }
         };
         peers.connect(coordinator)
-                .compose(peer -> peer.open(StreamKind.DOOR))
+                .compose(peer -> peer.open(StreamKind.PROXY))
                 .onFailure(done::tryFail)
                 .onSuccess(stream -> {
                     stream.onClose(() -> done.tryFail("its coordinator is gone"));
@@ -199,7 +199,7 @@ final class SwarmGenerator implements TabGenerator {
                     stream.onFrame(frame -> {
                         if (frame instanceof ConnectionFrame.Refused refusal) {
                             done.tryFail("its coordinator refuses: " + refusal.message());
-                        } else if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer bytes)) {
+                        } else if (frame instanceof ProxyFrame.ProxiedBytes(ByteBuffer bytes)) {
                             for (byte each : Frame.copy(bytes)) {
                                 if (each == '\n') {
                                     endOfLine.run();
@@ -209,7 +209,7 @@ final class SwarmGenerator implements TabGenerator {
                             }
                         }
                     });
-                    stream.send(new ProxyFrame.DoorAsk(method, path, "", "", StandardCharsets.UTF_8.encode(body)));
+                    stream.send(new ProxyFrame.ProxiedAsk(method, path, "", "", StandardCharsets.UTF_8.encode(body)));
                     done.future().onFailure(_ -> stream.reset());
                 });
         return done.future();

@@ -8,10 +8,10 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import shoal.codec.base.NodeId;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelState;
-import shoal.core.lifecycle.SwarmPicture;
-import shoal.codec.wire.Duty;
+import shoal.core.lifecycle.ClusterState;
+import shoal.codec.wire.CoordinatorState;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.RequestIntakeMode;
@@ -69,10 +69,10 @@ final class Drain {
     }
 
     /** The own clients' answers are mostly among those in the pipelines, so the greater number counts. */
-    private Future<Integer> count(SwarmPicture swarm) {
+    private Future<Integer> count(ClusterState swarm) {
         Set<String> withSuccessor = swarm.cards().stream()
-                .filter(card -> !swarm.isOwn(card) && card.duty() != Duty.NOT_READY)
-                .map(CoordinatorCard::file)
+                .filter(card -> !swarm.isOwn(card) && card.duty() != CoordinatorState.NOT_READY)
+                .map(CoordinatorStatus::file)
                 .collect(Collectors.toUnmodifiableSet());
         return steer(new RequestIntakeMode(
                         isClosed ? RequestIntakeMode.Phase.CLOSED : RequestIntakeMode.Phase.DRAINING, withSuccessor))
@@ -92,10 +92,10 @@ final class Drain {
     }
 
     /** The answers of the models of which this machine computes a stage, or which it alone can coordinate. */
-    private Future<Integer> countInPipelines(SwarmPicture swarm, Set<String> withSuccessor) {
+    private Future<Integer> countInPipelines(ClusterState swarm, Set<String> withSuccessor) {
         List<String> onlyHere = swarm.cards().stream()
                 .filter(swarm::isOwn)
-                .map(CoordinatorCard::file)
+                .map(CoordinatorStatus::file)
                 .filter(file -> !withSuccessor.contains(file))
                 .toList();
         if (!machine.holdsLayers() && onlyHere.isEmpty()) {
@@ -111,7 +111,7 @@ final class Drain {
     }
 
     /** Stands in for a coordinator that replies late. The machines' reports lack the answers of roles . */
-    private static int lastReported(SwarmPicture swarm, List<String> onlyHere) {
+    private static int lastReported(ClusterState swarm, List<String> onlyHere) {
         return swarm.loads().stream()
                 .filter(load -> load.nodes().contains(swarm.self()) || onlyHere.contains(load.file()))
                 .mapToInt(ModelState::running)

@@ -18,7 +18,7 @@ import shoal.core.models.ModelFacts;
 import shoal.core.models.SwarmModel;
 import shoal.core.placement.MixturePlanner;
 import shoal.core.placement.PlacementPlanner;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.coordinator.model.KvCacheTypeSelector;
@@ -91,10 +91,10 @@ final class ForecastVerticle extends VerticleBase {
         return new ModelFinder(vertx, peers, bus, wish.profile(), wish.preset(), wish.origin()).find();
     }
 
-    private Future<Integer> longestContext(SwarmPicture swarm, SwarmModel listed) {
+    private Future<Integer> longestContext(ClusterState swarm, SwarmModel listed) {
         ModelFacts facts = Objects.requireNonNull(listed.facts());
         List<Long> memory = swarm.machines().values().stream()
-                .filter(seen -> seen.presence() == SwarmPicture.Presence.ON)
+                .filter(seen -> seen.presence() == ClusterState.Presence.ON)
                 .map(seen -> seen.disk().memoryBytes())
                 .toList();
         return coordination(listed).compose(wish -> {

@@ -21,8 +21,8 @@ import shoal.core.models.ModelFacts;
 import shoal.core.models.SwarmModel;
 import shoal.core.lifecycle.Inventory;
 import shoal.core.lifecycle.Loadable;
-import shoal.core.lifecycle.ResidencyEffect;
-import shoal.core.lifecycle.ResidencyInput;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
 import shoal.core.lifecycle.Runner;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.BusAddresses;
@@ -52,7 +52,7 @@ final class ModelLoadingVerticle extends VerticleBase {
     private final Machine process;
     private long settling = -1;
     private volatile Inventory inventory = Inventory.NONE;
-    private ResidencyInput.@Nullable Swarm known;
+    private LifecycleInput.@Nullable Swarm known;
     private Runnable stopListening = () -> {};
     private volatile boolean hasRoleCoordinators;
 
@@ -69,7 +69,7 @@ final class ModelLoadingVerticle extends VerticleBase {
         bus = process.running().bus();
         coordinators = process.coordinators();
         layers = new UnusedLayerUnloader(bus, files -> {
-            feed(new ResidencyInput.Holds(files));
+            feed(new LifecycleInput.Holds(files));
             collectGarbageSoon();
         });
     }
@@ -94,7 +94,7 @@ final class ModelLoadingVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    private void feed(ResidencyInput input) {
+    private void feed(LifecycleInput input) {
         bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, input);
     }
 
@@ -106,7 +106,7 @@ final class ModelLoadingVerticle extends VerticleBase {
             feed(listed);
             context.runOnContext(_ -> collectGarbageSoon());
         }
-        var now = new ResidencyInput.Swarm(
+        var now = new LifecycleInput.Swarm(
                 machines(Right.ASK),
                 machines(Right.COORDINATE),
                 listed.models().stream().map(this::loadable).toList());
@@ -156,11 +156,11 @@ final class ModelLoadingVerticle extends VerticleBase {
         });
     }
 
-    private void carryOut(ResidencyEffect effect) {
+    private void carryOut(LifecycleEffect effect) {
         switch (effect) {
-            case ResidencyEffect.Start task -> begin(task);
-            case ResidencyEffect.Steer order -> inTurn(() -> coordinators.steer(order));
-            case ResidencyEffect.Stop order -> {
+            case LifecycleEffect.Start task -> begin(task);
+            case LifecycleEffect.Steer order -> inTurn(() -> coordinators.steer(order));
+            case LifecycleEffect.Stop order -> {
                 if (order.unloads()) {
                     LOG.info("{} is unloaded", order.file());
                 }
@@ -169,25 +169,25 @@ final class ModelLoadingVerticle extends VerticleBase {
                     garbage.unloaded();
                 });
             }
-            case ResidencyEffect.Keep(Set<String> files) -> {
+            case LifecycleEffect.Keep(Set<String> files) -> {
                 layers.keep(files);
                 collectGarbage();
                 collectGarbageSoon();
             }
-            case ResidencyEffect.Admit _,
-                    ResidencyEffect.Wait _,
-                    ResidencyEffect.Refuse _,
-                    ResidencyEffect.Exchange _,
-                    ResidencyEffect.Probe _,
-                    ResidencyEffect.AskSupply _,
-                    ResidencyEffect.Confirmed _ -> {}
+            case LifecycleEffect.Admit _,
+                    LifecycleEffect.Wait _,
+                    LifecycleEffect.Refuse _,
+                    LifecycleEffect.Exchange _,
+                    LifecycleEffect.Probe _,
+                    LifecycleEffect.AskSupply _,
+                    LifecycleEffect.Confirmed _ -> {}
         }
     }
 
-    private void begin(ResidencyEffect.Start task) {
+    private void begin(LifecycleEffect.Start task) {
         Consumer<Runner> listener = runner -> context.runOnContext(_ -> {
             layers.learn(task.file(), runner);
-            feed(new ResidencyInput.Ran(task.run(), runner));
+            feed(new LifecycleInput.Ran(task.run(), runner));
         });
         if (inventory.model(task.file()).orElse(null) instanceof SwarmModel model) {
             inTurn(() -> {

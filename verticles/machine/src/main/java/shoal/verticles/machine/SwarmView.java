@@ -8,8 +8,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.NodeId;
 import shoal.core.models.Supply;
-import shoal.core.lifecycle.CoordinatorCard;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
 import shoal.verticles.bus.BusAddresses;
@@ -85,11 +85,11 @@ final class SwarmView {
         return onLoop(() -> bus.ask(BusAddresses.COPIES, isFresh)).otherwise(List.of());
     }
 
-    private Future<Reply.Roster> members(SwarmPicture swarm) {
+    private Future<Reply.Roster> members(ClusterState swarm) {
         return peers.connected()
                 .map(connected -> RecordReplies.roster(book, member -> {
                     NodeId id = member.id();
-                    boolean isOn = swarm.presence(id) == SwarmPicture.Presence.ON
+                    boolean isOn = swarm.presence(id) == ClusterState.Presence.ON
                             || book.versions().runsOther(id);
                     PeerConnection link = connected.stream()
                             .filter(peer -> peer.id().equals(id) && peer.role() != Role.CLIENT)
@@ -127,19 +127,19 @@ final class SwarmView {
     }
 
     /** The answers of {@code /v1/shoal/nodes}, one for each model; none for a member that may not ask. */
-    Future<List<ModelStatus>> models(SwarmPicture swarm) {
+    Future<List<ModelStatus>> models(ClusterState swarm) {
         return answers(swarm).map(ModelStatus::read);
     }
 
     /** {@code status --json} passes them on whole. */
-    private Future<List<JsonNode>> answers(SwarmPicture swarm) {
-        List<CoordinatorCard> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
+    private Future<List<JsonNode>> answers(ClusterState swarm) {
+        List<CoordinatorStatus> asked = book.right().includes(Right.ASK) ? swarm.speakers() : List.of();
         return onLoop(() ->
                 CoordinatorHttpClient.ofEach(peers, asked, "/v1/shoal/nodes", "", CoordinatorHttpClient.USUAL_BYTES));
     }
 
     /** As {@link CommandBus#clusterState}, on any thread. */
-    Future<SwarmPicture> clusterState(boolean confirmed) {
+    Future<ClusterState> clusterState(boolean confirmed) {
         return onLoop(() -> bus.clusterState(confirmed));
     }
 

@@ -21,10 +21,10 @@ import shoal.codec.metainfo.Metainfo;
 import shoal.codec.metainfo.TorrentLink;
 import shoal.core.models.Supply;
 import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.ResidencyEffect;
-import shoal.core.lifecycle.ResidencyInput;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
 import shoal.core.lifecycle.Runner;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.Urgency;
 import shoal.verticles.order.MemberOrder;
 import shoal.verticles.order.Order;
@@ -242,7 +242,7 @@ public final class BusAddresses {
     public static final Ask<JobMessage.AskJournal, JobMessage.InJournal> JOURNAL = Ask.ofCoordinator("local.journal");
 
     /** The coordinator answers. */
-    public static final Ask<GenerationFrame.AskDuty, GenerationFrame.OnDuty> DUTY = Ask.ofCoordinator("local.duty");
+    public static final Ask<GenerationFrame.AskState, GenerationFrame.StateReport> DUTY = Ask.ofCoordinator("local.duty");
 
     /** The coordinator listens. */
     public static final Topic<JobMessage.FinishGeneration> FINISH_GENERATION = new Topic<>("local.finish-generation");
@@ -267,10 +267,10 @@ public final class BusAddresses {
     public static final Ask<StatusMessage.AskWork, StatusMessage.Work> WORK = Ask.ofCoordinator("local.work");
 
     /** All that changes the cluster state. */
-    public static final Topic<ResidencyInput> CLUSTER_STATE_UPDATES = new Topic<>("local.picture-news");
+    public static final Topic<LifecycleInput> CLUSTER_STATE_UPDATES = new Topic<>("local.picture-news");
 
     /** What follows from the cluster state: for this machine's requests, its coordinators and its memory. */
-    public static final Topic<ResidencyEffect> DECISIONS = new Topic<>("local.decisions");
+    public static final Topic<LifecycleEffect> DECISIONS = new Topic<>("local.decisions");
 
     /** The coordinators of another machine, by their models' files. */
     public static final Topic<Map<String, Runner>> RUNNERS = new Topic<>("local.runners");
@@ -282,15 +282,15 @@ public final class BusAddresses {
     public static final Topic<Runner> OWN_RUNNER = new Topic<>("local.own-runner");
 
     /** It is answered at once, unless the question wants it confirmed: then within about three seconds. */
-    public static final Ask<ResidencyInput.Look, SwarmPicture> CLUSTER_STATE = new Ask<>("local.picture");
+    public static final Ask<LifecycleInput.Look, ClusterState> CLUSTER_STATE = new Ask<>("local.picture");
 
     /** This machine has come to hold all the models that stay loaded, and hands them out. */
     public static final Topic<Boolean> MIRRORED = new Topic<>("local.mirrored");
 
-    public static final Topic<ResidencyEffect.Steer> STEER = Topic.ofCoordinator("local.steer");
+    public static final Topic<LifecycleEffect.Steer> STEER = Topic.ofCoordinator("local.steer");
 
     /** A coordinator lets go of its nodes before it is stopped. */
-    public static final Ask<ResidencyEffect.Stop, Boolean> RETIRE = Ask.ofCoordinator("local.retire");
+    public static final Ask<LifecycleEffect.Stop, Boolean> RETIRE = Ask.ofCoordinator("local.retire");
 
     /** The file of a coordinator's model, once it has found that; empty when it ends. */
     public static final Topic<String> COORDINATES = Topic.ofCoordinator("local.coordinates");

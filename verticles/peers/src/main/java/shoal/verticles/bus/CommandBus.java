@@ -36,8 +36,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
-import shoal.core.lifecycle.ResidencyInput;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.order.Order;
 import shoal.verticles.order.OrderCodec;
@@ -270,8 +270,8 @@ public final class CommandBus {
     }
 
     /** @param confirmed as in {@link BusAddresses#CLUSTER_STATE} */
-    public Future<SwarmPicture> clusterState(boolean confirmed) {
-        return ask(BusAddresses.CLUSTER_STATE, new ResidencyInput.Look(confirmed));
+    public Future<ClusterState> clusterState(boolean confirmed) {
+        return ask(BusAddresses.CLUSTER_STATE, new LifecycleInput.Look(confirmed));
     }
 
     /** Gives this machine an order of its user. */

@@ -32,7 +32,7 @@ import shoal.core.serving.AnswerOwner;
 import shoal.core.serving.AnswerOwner.Effect;
 import shoal.core.serving.AnswerOwner.Input;
 import shoal.codec.wire.ChosenToken;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
@@ -160,8 +160,8 @@ final class CoordinatorCall {
                 .onFailure(next::accept);
     }
 
-    private NodeId own(NodeId first, GenerationFrame.OnDuty duty, Consumer<Throwable> next) {
-        boolean follows = duty.duty() == Duty.STANDING_BY || duty.duty() == Duty.TAKING_OVER;
+    private NodeId own(NodeId first, GenerationFrame.StateReport duty, Consumer<Throwable> next) {
+        boolean follows = duty.duty() == CoordinatorState.STANDING_BY || duty.duty() == CoordinatorState.TAKING_OVER;
         model = duty.model();
         refused = follows ? null : next::accept;
         if (!whole.future().isComplete()) {
@@ -236,16 +236,16 @@ final class CoordinatorCall {
     }
 
     /** Says now and then what a long failover waits for. */
-    private void tellAwaited(GenerationFrame.OnDuty told) {
-        boolean recovers = told.duty() == Duty.RECOVERING || told.duty() == Duty.TAKING_OVER;
+    private void tellAwaited(GenerationFrame.StateReport told) {
+        boolean recovers = told.duty() == CoordinatorState.RECOVERING || told.duty() == CoordinatorState.TAKING_OVER;
         if (recovers && waitingReason.isEmpty() && System.nanoTime() - spokeNanos >= AWAITED_NANOS) {
             spokeNanos = System.nanoTime();
             LOG.warn("{}", told.reason());
         }
     }
 
-    private static Future<GenerationFrame.OnDuty> duty(PeerConnection peer) {
-        return peer.ask(StreamKind.GENERATE, new GenerationFrame.AskDuty(), TIMEOUT).map(GenerationFrame.OnDuty.class::cast);
+    private static Future<GenerationFrame.StateReport> duty(PeerConnection peer) {
+        return peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(), TIMEOUT).map(GenerationFrame.StateReport.class::cast);
     }
 
     private Future<Input<Frame>> ask(PeerConnection peer) {

@@ -12,7 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import shoal.codec.base.NodeId;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.peer.PeerNetwork;
@@ -29,7 +29,7 @@ public final class CoordinatorHttpClient {
 
     /** Asks each about its model. An error is a page too, and those that do not answer are left out. */
     public static Future<List<JsonNode>> ofEach(
-            PeerNetwork peers, List<CoordinatorCard> cards, String path, String user, int maxBytes) {
+            PeerNetwork peers, List<CoordinatorStatus> cards, String path, String user, int maxBytes) {
         List<Future<JsonNode>> asked = cards.stream()
                 .map(card -> get(
                         peers,
@@ -52,24 +52,24 @@ public final class CoordinatorHttpClient {
         return ask(
                 peers,
                 coordinator,
-                new ProxyFrame.DoorAsk("GET", path, "", user, ByteBuffer.allocate(0)),
+                new ProxyFrame.ProxiedAsk("GET", path, "", user, ByteBuffer.allocate(0)),
                 timeout,
                 maxBytes);
     }
 
     public static Future<JsonNode> ask(
-            PeerNetwork peers, NodeId coordinator, ProxyFrame.DoorAsk ask, Duration timeout, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, ProxyFrame.ProxiedAsk ask, Duration timeout, int maxBytes) {
         Timer timer = peers.vertx().timer(timeout.toMillis());
         return ask(peers, coordinator, ask, timer, maxBytes).andThen(_ -> timer.cancel());
     }
 
     /** @param givenUp ends the request when it succeeds. Until then the request lasts as long as its connection. */
     public static Future<JsonNode> ask(
-            PeerNetwork peers, NodeId coordinator, ProxyFrame.DoorAsk ask, Future<Void> givenUp, int maxBytes) {
+            PeerNetwork peers, NodeId coordinator, ProxyFrame.ProxiedAsk ask, Future<Void> givenUp, int maxBytes) {
         Promise<Buffer> told = Promise.promise();
         var body = Buffer.buffer();
         peers.connect(coordinator)
-                .compose(peer -> peer.open(StreamKind.DOOR))
+                .compose(peer -> peer.open(StreamKind.PROXY))
                 .onFailure(told::tryFail)
                 .onSuccess(stream -> {
                     stream.onClose(() -> told.tryFail("it closed the stream"));
@@ -78,10 +78,10 @@ public final class CoordinatorHttpClient {
                         told.tryComplete(body);
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer bytes)
+                        if (frame instanceof ProxyFrame.ProxiedBytes(ByteBuffer bytes)
                                 && body.length() + bytes.remaining() <= maxBytes) {
                             body.appendBytes(Frame.copy(bytes));
-                        } else if (!(frame instanceof ProxyFrame.DoorHead)) {
+                        } else if (!(frame instanceof ProxyFrame.ProxiedHead)) {
                             told.tryFail("it answered " + frame.type());
                         }
                     });

@@ -5,7 +5,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Hands inputs to a machine one at a time, and has their effects carried out in order. What comes in meanwhile waits its turn, so the
@@ -18,7 +18,7 @@ import shoal.codec.base.Machine;
 public final class EffectLoop<I, O> {
     private static final Logger LOG = LoggerFactory.getLogger(EffectLoop.class);
 
-    private final Machine<I, O> machine;
+    private final StateMachine<I, O> machine;
     private final Consumer<O> effects;
     private final BiConsumer<O, Throwable> failed;
     private final ArrayDeque<I> waiting = new ArrayDeque<>();
@@ -29,7 +29,7 @@ public final class EffectLoop<I, O> {
      * @param effects carries out one effect; may feed
      * @param failed ends whatever waits for an effect that threw, which is logged already; may feed
      */
-    public EffectLoop(Machine<I, O> machine, Consumer<O> effects, BiConsumer<O, Throwable> failed) {
+    public EffectLoop(StateMachine<I, O> machine, Consumer<O> effects, BiConsumer<O, Throwable> failed) {
         this.machine = machine;
         this.effects = effects;
         this.failed = failed;

@@ -5,7 +5,7 @@ import io.vertx.core.Vertx;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Feeds a state machine real events and has its effects carried out, on the context that is current when it is made. It is
@@ -24,7 +24,7 @@ public final class StateMachineDriver<I, O> {
 
     private final Vertx vertx;
     private final Context context;
-    private final Machine<I, O> machine;
+    private final StateMachine<I, O> machine;
     private final I tick;
     private final EffectLoop<I, O> loop;
     private boolean stopped;
@@ -32,7 +32,7 @@ public final class StateMachineDriver<I, O> {
     private long timerAtNanos;
 
     /** For a machine whose own timeouts make up for an effect that throws, as they do for a lost packet. */
-    public StateMachineDriver(Vertx vertx, Machine<I, O> machine, I tick, Consumer<O> effects) {
+    public StateMachineDriver(Vertx vertx, StateMachine<I, O> machine, I tick, Consumer<O> effects) {
         this(vertx, machine, tick, effects, (_, _) -> {});
     }
 
@@ -42,7 +42,7 @@ public final class StateMachineDriver<I, O> {
      * @param failed ends whatever waits for an effect that threw; may feed
      */
     public StateMachineDriver(
-            Vertx vertx, Machine<I, O> machine, I tick, Consumer<O> effects, BiConsumer<O, Throwable> failed) {
+            Vertx vertx, StateMachine<I, O> machine, I tick, Consumer<O> effects, BiConsumer<O, Throwable> failed) {
         this.vertx = vertx;
         this.context = vertx.getOrCreateContext();
         this.machine = machine;

@@ -17,14 +17,14 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Decides what a machine answers in multicast DNS (RFC 6762) for its own name, and for one that several machines share. All of them hear a
  * question for that. The one that gave the last answer answers at once, and so does number 1. The others wait, each a little longer, and
  * keep silent if they hear an answer. So no packet is sent at rest, and the first question after a death finds a successor.
  */
-final class NameAnswers implements Machine<NameAnswers.Input, NameAnswers.Packet> {
+final class NameAnswers implements StateMachine<NameAnswers.Input, NameAnswers.Packet> {
     static final InetSocketAddress GROUP = new InetSocketAddress(InetAddress.ofLiteral("224.0.0.251"), 5353);
 
     /** Android asks here first, and waits two seconds if nobody answers. */

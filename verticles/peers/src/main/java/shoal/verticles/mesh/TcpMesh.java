@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.group.Mesh;
 import shoal.bridge.kernel.group.MeshException;
 import shoal.codec.base.Hash256;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 
 /**
  * A mesh of TCP connections, which the computing thread reads and writes itself. A way over QUIC's event loop would wake two more threads for
@@ -34,7 +34,7 @@ public final class TcpMesh implements Mesh {
 
     private static final long FOREVER_NANOS = Long.MAX_VALUE / 2;
 
-    private final @Nullable Link[] links = new Link[Deal.MAX_HELPERS + 1];
+    private final @Nullable Link[] links = new Link[RowShares.MAX_HELPERS + 1];
     private final int[] ranks;
     private final Selector selector;
     private volatile boolean open = true;

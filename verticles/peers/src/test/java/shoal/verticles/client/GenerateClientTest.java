@@ -32,7 +32,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Progress;
@@ -77,17 +77,17 @@ class GenerateClientTest {
 
     /** @param answer to each request. It tells no token's context, so the client has it begin anew and compares. */
     private Endpoint coordinator(Consumer<FrameStream> answer) {
-        return listening(() -> Duty.SERVING, (stream, frame) -> {
+        return listening(() -> CoordinatorState.SERVING, (stream, frame) -> {
             assertEquals(REQUEST, frame);
             answer.accept(stream);
         });
     }
 
-    private Endpoint listening(Supplier<Duty> duty, BiConsumer<FrameStream, Frame> asked) {
+    private Endpoint listening(Supplier<CoordinatorState> duty, BiConsumer<FrameStream, Frame> asked) {
         return listening(stream -> stream.onFrame(frame -> {
             switch (frame) {
                 case GenerationFrame.AskWaiting _ -> stream.reset(); // An earlier version does not know the question.
-                case GenerationFrame.AskDuty _ -> stream.send(new GenerationFrame.OnDuty(Hash256.ZERO, duty.get(), ""));
+                case GenerationFrame.AskState _ -> stream.send(new GenerationFrame.StateReport(Hash256.ZERO, duty.get(), ""));
                 case GenerationFrame.Resume(Progress progress) -> assertEquals(List.of(), progress.tokens());
                 default -> asked.accept(stream, frame);
             }
@@ -126,9 +126,9 @@ class GenerateClientTest {
     }
 
     private Endpoint steppingDown() {
-        var duty = new AtomicReference<>(Duty.SERVING);
+        var duty = new AtomicReference<>(CoordinatorState.SERVING);
         return listening(duty::get, (stream, _) -> {
-            duty.set(Duty.STANDING_BY);
+            duty.set(CoordinatorState.STANDING_BY);
             tell(stream, upTo(7));
             stream.send(new ConnectionFrame.Refused(ErrorCode.NOT_READY, "another coordinator works for the model now"));
         });
@@ -190,8 +190,8 @@ class GenerateClientTest {
     private Sampling samplingSent(Consumer<FrameStream> askedForDefaults) {
         var sent = new CompletableFuture<Sampling>();
         Endpoint standby =
-                listening(() -> Duty.STANDING_BY, (stream, _) -> stream.refuse(ErrorCode.NOT_READY, "it stands by"));
-        Endpoint working = listening(() -> Duty.SERVING, (stream, frame) -> {
+                listening(() -> CoordinatorState.STANDING_BY, (stream, _) -> stream.refuse(ErrorCode.NOT_READY, "it stands by"));
+        Endpoint working = listening(() -> CoordinatorState.SERVING, (stream, frame) -> {
             if (frame instanceof GenerationFrame.Generate request) {
                 sent.complete(request.sampling());
                 tellAll(stream, 1);

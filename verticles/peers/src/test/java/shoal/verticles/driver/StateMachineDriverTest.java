@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 class StateMachineDriverTest {
     private static final String TICK = "tick";
@@ -30,7 +30,7 @@ class StateMachineDriverTest {
     }
 
     /** Gives each input back as an effect, in the list that it uses for all, and wants ticks when it is told to. */
-    private static final class Echo implements Machine<String, String> {
+    private static final class Echo implements StateMachine<String, String> {
         final List<String> effects = new ArrayList<>();
         final List<Long> tickNanos = new ArrayList<>();
         long deadline = Long.MAX_VALUE;

@@ -139,7 +139,7 @@ final class MembershipTest {
 
     private Machine start(LocalSwarmRecords book, Identity key) {
         QuicEndpoint peers = open(key, book.admission());
-        for (StreamKind kind : List.of(StreamKind.DHT, StreamKind.DOOR, StreamKind.STAGE, StreamKind.JOURNAL)) {
+        for (StreamKind kind : List.of(StreamKind.DHT, StreamKind.PROXY, StreamKind.STAGE, StreamKind.JOURNAL)) {
             peers.onStream(kind, stream -> stream.onFrame(_ -> stream.refuse(ErrorCode.BUSY, "it got through")));
         }
         return new Machine(
@@ -187,7 +187,7 @@ final class MembershipTest {
 
     @Test
     void aRightOpensItsStreamsAndNoOthers() throws IOException {
-        List<StreamKind> kinds = List.of(StreamKind.DHT, StreamKind.DOOR, StreamKind.STAGE, StreamKind.JOURNAL);
+        List<StreamKind> kinds = List.of(StreamKind.DHT, StreamKind.PROXY, StreamKind.STAGE, StreamKind.JOURNAL);
         int allowed = 0;
         for (Right right : List.of(Right.FILES, Right.ASK, Right.COMPUTE)) {
             Machine member = join(right.text(), right);
@@ -198,7 +198,7 @@ final class MembershipTest {
                         answer(member, owner, kind),
                         right + " " + kind);
             }
-            assertEquals(ErrorCode.NOT_ALLOWED, answer(owner, member, StreamKind.DOOR), "no prompt goes to " + right);
+            assertEquals(ErrorCode.NOT_ALLOWED, answer(owner, member, StreamKind.PROXY), "no prompt goes to " + right);
             assertEquals(
                     right == Right.COMPUTE ? ErrorCode.BUSY : ErrorCode.NOT_ALLOWED,
                     answer(owner, member, StreamKind.STAGE));

@@ -45,7 +45,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import shoal.codec.base.Contact;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Protocol;
 import shoal.codec.wire.Role;
@@ -302,7 +302,7 @@ class QuicEndpointTest {
             FrameStream stream = await(await(client.connect(path.entrance())).open(StreamKind.GENERATE));
             Promise<Void> ended = Promise.promise();
             stream.onClose(closed::countDown).onFrame(_ -> {}).onEnd(ended::complete);
-            stream.send(new GenerationFrame.AskDuty());
+            stream.send(new GenerationFrame.AskState());
             Future<Void> ownEnd = askerEndsFirst ? stream.end() : ended.future().compose(_ -> stream.end());
             await(Future.all(ended.future(), ownEnd));
             assertTrue(closed.await(20, TimeUnit.SECONDS), closed::toString);
@@ -407,18 +407,18 @@ class QuicEndpointTest {
     void theFirstFrameChoosesTheVerticleForOthersAndForTheMachineItself() {
         QuicEndpoint machine = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
         QuicEndpoint other = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
-        var first = new GenerationFrame.OnDuty(Hash256.ZERO, Duty.SERVING, "");
-        var second = new GenerationFrame.OnDuty(ROOT, Duty.STANDING_BY, "another leads");
+        var first = new GenerationFrame.StateReport(Hash256.ZERO, CoordinatorState.SERVING, "");
+        var second = new GenerationFrame.StateReport(ROOT, CoordinatorState.STANDING_BY, "another leads");
         machine.onStream(StreamKind.GENERATE, stream -> stream.onFrame(_ -> stream.send(first)));
         machine.onStream(
                 StreamKind.GENERATE,
-                new GenerationFrame.AskDuty(ROOT)::equals,
+                new GenerationFrame.AskState(ROOT)::equals,
                 stream -> stream.onFrame(_ -> stream.send(second)));
         for (QuicEndpoint asking : List.of(other, machine)) {
             PeerConnection peer = await(asking.connect(machine.contact()));
             assertEquals(machine.nodeId(), peer.id());
-            assertEquals(first, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskDuty(), Duration.ofSeconds(5))));
-            assertEquals(second, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskDuty(ROOT), Duration.ofSeconds(5))));
+            assertEquals(first, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(), Duration.ofSeconds(5))));
+            assertEquals(second, await(peer.ask(StreamKind.GENERATE, new GenerationFrame.AskState(ROOT), Duration.ofSeconds(5))));
             refused(ErrorCode.UNSUPPORTED, "DHT", peer.ask(StreamKind.DHT, new DhtFrame.Ping(), Duration.ofSeconds(5)));
         }
     }
@@ -435,7 +435,7 @@ class QuicEndpointTest {
                     for (int i = 0; i < 50; i++) {
                         stream.send(question);
                     }
-                    stream.send(List.of(new GenerationFrame.AskDuty(ROOT)));
+                    stream.send(List.of(new GenerationFrame.AskState(ROOT)));
                     stream.end();
                 }));
         PeerConnection peer = await(client.connect(server.contact()));
@@ -445,11 +445,11 @@ class QuicEndpointTest {
             Promise<Void> answered = Promise.promise();
             stream.onClose(closed::countDown)
                     .onFrame(frame -> {
-                        if (frame.equals(new GenerationFrame.AskDuty(ROOT))) {
+                        if (frame.equals(new GenerationFrame.AskState(ROOT))) {
                             stream.end().onComplete(answered);
                         }
                     })
-                    .send(new GenerationFrame.AskDuty());
+                    .send(new GenerationFrame.AskState());
             await(answered.future());
         }
         assertTrue(closed.await(10, TimeUnit.SECONDS), closed::toString);
@@ -491,7 +491,7 @@ class QuicEndpointTest {
                                     case "at the end" -> stream.onEnd(end);
                                     default -> stream.onEnd(() -> client.vertx().setTimer(5, _ -> end.run()));
                                 }
-                                stream.send(new GenerationFrame.AskDuty());
+                                stream.send(new GenerationFrame.AskState());
                             }))));
             await(ended.future());
         }
@@ -538,7 +538,7 @@ class QuicEndpointTest {
             FrameStream stream = await(peer.open(StreamKind.GENERATE));
             cleaner.register(stream, collected::countDown);
             Promise<Void> closed = Promise.promise();
-            stream.onClose(closed::tryComplete).onFrame(_ -> stream.reset()).send(new GenerationFrame.AskDuty());
+            stream.onClose(closed::tryComplete).onFrame(_ -> stream.reset()).send(new GenerationFrame.AskState());
             await(closed.future());
         }
         for (int i = 0; i < 20 && !collected.await(2, TimeUnit.SECONDS); i++) {

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
@@ -17,7 +17,7 @@ import shoal.core.scheduling.EmbeddingQueue;
 import shoal.core.placement.Offloading;
 import shoal.core.placement.PlacementReconciler;
 import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.EngineSettings;
 import shoal.core.serving.LayerHolders;
@@ -118,7 +118,7 @@ record CoordinatorLookups(
     }
 
     @Override
-    public @Nullable Pipeline pipeline(Way route) {
+    public @Nullable Pipeline pipeline(PipelineRoute route) {
         var hops = new ArrayList<Pipeline.Hop>();
         for (ModelManifest.Shard shard : model.cutAs(route.cut()).manifest().shards()) {
             Result.Capabilities node = members.get(route.nodes().get(shard.index()));
@@ -208,7 +208,7 @@ record CoordinatorLookups(
 
     @Override
     public String cpuOrder() {
-        return SumOrder.NAME;
+        return ReductionOrder.NAME;
     }
 
     @Override

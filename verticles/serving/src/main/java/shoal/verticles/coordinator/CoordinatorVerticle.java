@@ -16,9 +16,9 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.CommandException;
 import shoal.core.placement.PlacementReconciler;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.lifecycle.ResidencyEffect;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.lifecycle.Runner;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
@@ -85,7 +85,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private ModelOrigin origin;
     private Supplier<List<FileEntry>> generators;
     private KvCacheTypeUpdater cache;
-    private ResidencyEffect.Start task;
+    private LifecycleEffect.Start task;
     private Consumer<Runner> listener;
     private TensorParallelAssignments orders = new TensorParallelAssignments();
     private CoordinatorStageStreams stages;
@@ -134,7 +134,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     public CoordinatorVerticle inMachine(
             ModelOrigin known,
             Supplier<List<FileEntry>> others,
-            ResidencyEffect.Start given,
+            LifecycleEffect.Start given,
             boolean hasTime,
             Consumer<Runner> reports,
             TensorParallelAssignments shared) {
@@ -306,7 +306,7 @@ public final class CoordinatorVerticle extends VerticleBase {
         upkeep.found(model);
         bus.tell(BusAddresses.COORDINATES, model.name());
         loading.found();
-        driver.feed(new Succession.Input.Begin(task.leads()));
+        driver.feed(new LeaderElection.Input.Begin(task.leads()));
         vertx.setPeriodic(1000, _ -> {
             boolean rests = driver.state() instanceof Coordinator state
                     && state.ready() != null
@@ -322,7 +322,7 @@ public final class CoordinatorVerticle extends VerticleBase {
             long before = clockOffsetMillis;
             clockOffsetMillis = clockOffsetMillis();
             if (clockOffsetMillis - before > SLEEP_MILLIS) {
-                driver.feed(new Succession.Input.Woke());
+                driver.feed(new LeaderElection.Input.Woke());
             }
         });
     }
@@ -346,7 +346,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                 engine.carryOut(join);
             }
             case EngineEffect other -> engine.carryOut(other);
-            case CoordinatorEffect.Placement(UpkeepEffect wish) -> upkeep.carryOut(wish);
+            case CoordinatorEffect.Placement(PlacementEffect wish) -> upkeep.carryOut(wish);
             case CoordinatorEffect.Look() -> journal.look();
             case CoordinatorEffect.Follow(NodeId leader) -> journal.follow(leader);
             case CoordinatorEffect.Acknowledge(NodeId leader) -> journal.acknowledge(leader);
@@ -358,7 +358,7 @@ public final class CoordinatorVerticle extends VerticleBase {
                     upkeep.audits().trust().succeed(!inherited.exact());
                 }
             }
-            case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> {
+            case CoordinatorEffect.Ready(PlacementEffect.Use use) -> {
                 tellContext();
                 loading.placed(use.way().nodes());
                 upkeep.announce(use);
@@ -384,7 +384,7 @@ public final class CoordinatorVerticle extends VerticleBase {
     private void failed(CoordinatorEffect effect, Throwable fault) {
         if (effect instanceof EngineEffect ofEngine) {
             engine.failed(ofEngine, fault);
-        } else if (effect instanceof CoordinatorEffect.Placement(UpkeepEffect wish)) {
+        } else if (effect instanceof CoordinatorEffect.Placement(PlacementEffect wish)) {
             upkeep.failed(wish, fault);
         }
     }

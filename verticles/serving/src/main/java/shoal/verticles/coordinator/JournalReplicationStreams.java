@@ -22,8 +22,8 @@ import shoal.codec.base.Epoch;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.core.failover.Liveness;
-import shoal.core.failover.Succession;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.failover.LeaderElection;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.EngineInput;
@@ -108,7 +108,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     }
 
     /** @param large the cluster state of a large swarm, whose members are all listed as coordinators although few run one */
-    private void look(@Nullable SwarmPicture large) {
+    private void look(@Nullable ClusterState large) {
         if (stopped) {
             return;
         }
@@ -158,7 +158,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
         if (frame instanceof ConnectionFrame.Refused(ErrorCode code, String why)) {
             LOG.debug("{}: {}", from, why);
             if (code == ErrorCode.NOT_READY) {
-                driver.feed(new Succession.Input.StandsBy(from.id()));
+                driver.feed(new LeaderElection.Input.StandsBy(from.id()));
             }
             stream.end();
             unfollow(from.id());
@@ -176,7 +176,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
     private void closed(NodeId from, FrameStream stream) {
         asked.remove(from, stream);
         if (isLeader(from) && !asked.containsKey(from)) {
-            driver.feed(new Succession.Input.Broken());
+            driver.feed(new LeaderElection.Input.Broken());
         }
     }
 
@@ -204,7 +204,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
 
     @Override
     public void ended(NodeId node) {
-        driver.feed(new Succession.Input.Ended(node));
+        driver.feed(new LeaderElection.Input.Ended(node));
     }
 
     @Override
@@ -212,7 +212,7 @@ final class JournalReplicationStreams implements HeartbeatMonitor.Listener {
         if (isLeader(node)) {
             LOG.warn("coordinator {} is lost: {}", node.toShortHex(), why);
         }
-        driver.feed(new Succession.Input.Lost(node));
+        driver.feed(new LeaderElection.Input.Lost(node));
     }
 
     @Override

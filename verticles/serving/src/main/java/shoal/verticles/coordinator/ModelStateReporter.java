@@ -12,17 +12,17 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.core.models.ModelFacts;
 import shoal.core.placement.Offloading;
-import shoal.core.placement.UpkeepInput;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.placement.PlacementInput;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.MachineShortage;
 import shoal.core.lifecycle.ModelServingNodes;
-import shoal.core.lifecycle.ResidencyEffect;
+import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.lifecycle.Runner;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Pipeline;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.config.Profile;
 import shoal.verticles.coordinator.images.ProjectorFinder;
@@ -50,7 +50,7 @@ final class ModelStateReporter {
     private final CoordinatorDriver driver;
     private final PlacementDriver upkeep;
     private final NodeDiscovery members;
-    private final ResidencyEffect.Start task;
+    private final LifecycleEffect.Start task;
     private final Consumer<Runner> listener;
     private final ProjectorFinder projectors;
 
@@ -69,7 +69,7 @@ final class ModelStateReporter {
             Profile profile,
             CoordinatorDriver driver,
             PlacementDriver upkeep,
-            ResidencyEffect.Start task,
+            LifecycleEffect.Start task,
             Consumer<Runner> listener,
             ProjectorFinder projectors) {
         this.projectors = projectors;
@@ -98,13 +98,13 @@ final class ModelStateReporter {
                 .otherwiseEmpty();
     }
 
-    void steer(ResidencyEffect.Steer order) {
+    void steer(LifecycleEffect.Steer order) {
         lean = order.lean();
         if (driver.engine() == null) {
             // A standby places nothing, and asks the nodes before its first plan.
-            driver.feed(new UpkeepInput.Room(lean, false));
+            driver.feed(new PlacementInput.Room(lean, false));
         } else {
-            members.refresh().onSuccess(_ -> driver.feed(new UpkeepInput.Room(lean, hasOtherShare())));
+            members.refresh().onSuccess(_ -> driver.feed(new PlacementInput.Room(lean, hasOtherShare())));
         }
     }
 
@@ -147,12 +147,12 @@ final class ModelStateReporter {
     /** All stages get their tasks anew once no answer runs. */
     void rejoin() {
         if (!ended) {
-            driver.feed(new UpkeepInput.Room(lean, true));
+            driver.feed(new PlacementInput.Room(lean, true));
         }
     }
 
     void found() {
-        driver.feed(new UpkeepInput.Room(lean, false));
+        driver.feed(new PlacementInput.Room(lean, false));
         report();
     }
 
@@ -221,8 +221,8 @@ final class ModelStateReporter {
         if (!(driver.state() instanceof Coordinator state)) {
             return Runner.withoutModel(
                     notFound ? Runner.State.NOT_FOUND : Runner.State.STARTING,
-                    new CoordinatorCard(
-                            peers.nodeId(), task.file(), null, Duty.NOT_READY, false, driver.whyNotReady()));
+                    new CoordinatorStatus(
+                            peers.nodeId(), task.file(), null, CoordinatorState.NOT_READY, false, driver.whyNotReady()));
         }
         ModelServingNodes nodes = state.ready() instanceof Pipeline pipeline && state.engine() instanceof Engine engine
                 ? new ModelServingNodes(

@@ -34,11 +34,11 @@ import shoal.core.placement.PlacementPlanner;
 import shoal.core.placement.PlacementPolicy;
 import shoal.core.placement.PlacementReconciler;
 import shoal.core.placement.Situation;
-import shoal.core.placement.Standing;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
-import shoal.core.placement.Way;
+import shoal.core.placement.ShardHolders;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
@@ -149,7 +149,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         bus.listen(BusAddresses.MEMBER_LOST, gone -> watch.ended(gone.node()));
         bus.listen(BusAddresses.MEMBERS_REMOVED, removed -> removed.machines().forEach(watch::removed));
         bus.onNews(Command.ShardDamaged.class, this::damaged);
-        bus.onNews(Command.ShardProgress.class, (node, progress) -> feed(new UpkeepInput.Fetching(node, progress)));
+        bus.onNews(Command.ShardProgress.class, (node, progress) -> feed(new PlacementInput.Fetching(node, progress)));
         // A standby learns in this way where the spares are.
         bus.onNews(Command.ShardLoaded.class, (node, _) -> {
             if (driver.engine() == null && members.get(node) != null) {
@@ -179,7 +179,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                         hasLargeRoster,
                         id -> members.get(id) instanceof Result.Capabilities node ? PlacementService.kindOf(node) : "");
         cache.review();
-        feed(new UpkeepInput.Found(placing.parts(known), known.shardRanges()));
+        feed(new PlacementInput.Found(placing.parts(known), known.shardRanges()));
         members.ids().forEach(this::joined);
     }
 
@@ -252,7 +252,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     /** Adds the pipelines that the present load has, if there is one. */
     private Future<Map<String, Object>> withLoad(ServedModel known, Map<String, Object> report) {
-        if (!(state().reconciler().ready() instanceof Way now)) {
+        if (!(state().reconciler().ready() instanceof PipelineRoute now)) {
             return Future.succeededFuture(report);
         }
         return placing.forecast(known, members.working(), now, situation()).map(forecast -> {
@@ -299,7 +299,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     // ------------------------------------------------------------------------------------------- inputs
 
-    private void feed(UpkeepInput input) {
+    private void feed(PlacementInput input) {
         driver.feed(input);
     }
 
@@ -311,7 +311,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     @Override
     public void reported(NodeId node, LivenessFrame.@Nullable Lease lease) {
         if (!members.isBarred(node) && !watch.isLost(node)) {
-            driver.feed(new Succession.Input.Reported(node, lease));
+            driver.feed(new LeaderElection.Input.Reported(node, lease));
         }
     }
 
@@ -322,10 +322,10 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         if (known != null && !watch.isLost(node)) {
             cache.heard(known);
             noteProbes();
-            feed(new UpkeepInput.Came(member(known)));
+            feed(new PlacementInput.Came(member(known)));
             groups.review();
             if (watch.availability(node) != Availability.WORKING) {
-                feed(new UpkeepInput.WantsToLeave(node));
+                feed(new PlacementInput.WantsToLeave(node));
             }
         }
     }
@@ -334,13 +334,13 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     public void described(NodeId node) {
         if (members.get(node) instanceof Result.Capabilities known) {
             cache.heard(known);
-            feed(new UpkeepInput.Described(member(known)));
+            feed(new PlacementInput.Described(member(known)));
         }
     }
 
     void slow(NodeId node) {
         if (!groups.explainSlowness(node)) {
-            feed(new UpkeepInput.Slow(node));
+            feed(new PlacementInput.Slow(node));
         }
     }
 
@@ -353,7 +353,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     @Override
     public void lost(NodeId node, String why) {
-        feed(new UpkeepInput.Went(node, why));
+        feed(new PlacementInput.Went(node, why));
         members.gone(node);
         expertAssignments.forget(node);
         commands.lost(node);
@@ -394,7 +394,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
 
     @Override
     public void doubted(NodeId node, String why) {
-        feed(new UpkeepInput.Doubted(node, why));
+        feed(new PlacementInput.Doubted(node, why));
     }
 
     @Override
@@ -408,7 +408,7 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
         if (availability == Availability.WORKING) {
             joined(node);
         } else {
-            feed(new UpkeepInput.WantsToLeave(node));
+            feed(new PlacementInput.WantsToLeave(node));
             groups.review();
         }
     }
@@ -416,60 +416,60 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     @Override
     public void heardOf(Epoch other) {
         if (other.compareTo(epoch()) >= 0) {
-            feed(new UpkeepInput.HeardOf(other));
+            feed(new PlacementInput.HeardOf(other));
         }
     }
 
     // ------------------------------------------------------------------------------------------ effects
 
-    void carryOut(UpkeepEffect effect) {
+    void carryOut(PlacementEffect effect) {
         switch (effect) {
-            case UpkeepEffect.Discover() -> members.discover();
-            case UpkeepEffect.Plan plan -> answer(plan.ticket(), () -> place(plan));
-            case UpkeepEffect.Improve wish -> answer(wish.ticket(), () -> improve(wish));
-            case UpkeepEffect.Distrust(NodeId node) -> reconciler().speeds().slowed(node, System.nanoTime());
-            case UpkeepEffect.Load load ->
-                transfer(load.ticket(), loading.load(known(), load, () -> feed(new UpkeepInput.Usable(load.ticket()))));
-            case UpkeepEffect.Unload unload ->
+            case PlacementEffect.Discover() -> members.discover();
+            case PlacementEffect.Plan plan -> answer(plan.ticket(), () -> place(plan));
+            case PlacementEffect.Improve wish -> answer(wish.ticket(), () -> improve(wish));
+            case PlacementEffect.Distrust(NodeId node) -> reconciler().speeds().slowed(node, System.nanoTime());
+            case PlacementEffect.Load load ->
+                transfer(load.ticket(), loading.load(known(), load, () -> feed(new PlacementInput.Usable(load.ticket()))));
+            case PlacementEffect.Unload unload ->
                 transfer(unload.ticket(), loading.unload(known(), unload.node(), unload.layers()));
-            case UpkeepEffect.Introduce spare ->
+            case PlacementEffect.Introduce spare ->
                 loading.standBy(known(), spare).onFailure(failure -> LOG.debug("{}", failure.getMessage()));
-            case UpkeepEffect.Covered(int shards) ->
+            case PlacementEffect.Covered(int shards) ->
                 reached(StartupMilestone.LAYERS_COVERED, "every node has its shards; " + shards + " are covered");
-            case UpkeepEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
-            case UpkeepEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes, state().idleBounds());
-            case UpkeepEffect.Relieve(NodeId node) -> watch.relieve(node);
-            case UpkeepEffect.Waiting(String reason) ->
+            case PlacementEffect.StandBy(var spares) -> driver.feed(new EngineInput.Spares(members.contacts(spares)));
+            case PlacementEffect.Watch(Set<NodeId> nodes) -> watch.serve(nodes, state().idleBounds());
+            case PlacementEffect.Relieve(NodeId node) -> watch.relieve(node);
+            case PlacementEffect.Waiting(String reason) ->
                 bus.tell(BusAddresses.WAITING, new JobMessage.Waiting(reason, false));
-            case UpkeepEffect.Note(boolean warning, String text) ->
+            case PlacementEffect.Note(boolean warning, String text) ->
                 LOG.atLevel(warning ? Level.WARN : Level.INFO).log("{}", text);
-            case UpkeepEffect.Try _, UpkeepEffect.TryWithAnswers _, UpkeepEffect.Use _, UpkeepEffect.Suspend _ ->
+            case PlacementEffect.Try _, PlacementEffect.TryWithAnswers _, PlacementEffect.Use _, PlacementEffect.Suspend _ ->
                 throw new IllegalArgumentException(effect.getClass().getSimpleName() + " is the coordinator's own");
         }
     }
 
     /** A transfer has no timeout here, so its ticket must be answered. Plans catch their own faults. */
-    void failed(UpkeepEffect effect, Throwable fault) {
-        if (effect instanceof UpkeepEffect.Load load) {
+    void failed(PlacementEffect effect, Throwable fault) {
+        if (effect instanceof PlacementEffect.Load load) {
             transfer(load.ticket(), Future.failedFuture(fault));
-        } else if (effect instanceof UpkeepEffect.Unload unload) {
+        } else if (effect instanceof PlacementEffect.Unload unload) {
             transfer(unload.ticket(), Future.failedFuture(fault));
         }
     }
 
-    private void answer(long ticket, Supplier<Future<UpkeepInput>> planning) {
+    private void answer(long ticket, Supplier<Future<PlacementInput>> planning) {
         endpoint.connected()
                 .compose(members::meet)
                 .compose(_ -> members.refresh())
                 .compose(_ -> planning.get())
-                .otherwise(failure -> new UpkeepInput.NotPlanned(
+                .otherwise(failure -> new PlacementInput.NotPlanned(
                         ticket,
                         String.valueOf(failure.getMessage()),
                         failure instanceof PlacementPlanner.NoPlacementException))
                 .onSuccess(this::feed);
     }
 
-    private Future<UpkeepInput> place(UpkeepEffect.Plan wish) {
+    private Future<PlacementInput> place(PlacementEffect.Plan wish) {
         ServedModel cut = known().cutAs(wish.cut());
         Collection<Result.Capabilities> all = members.working();
         List<Result.Capabilities> others =
@@ -504,12 +504,12 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
                             Set.copyOf(nodes).size(),
                             String.format(Locale.ROOT, "%.2f", planned.plan().tokenNanos() / 1e6));
                     reached(StartupMilestone.HOLDINGS_CHECKED, "checked which nodes have their shards loaded");
-                    return new UpkeepInput.Planned(
+                    return new PlacementInput.Planned(
                             wish.ticket(), planned.model().shardRanges(), nodes, 0, planned.context());
                 });
     }
 
-    private Future<UpkeepInput> improve(UpkeepEffect.Improve wish) {
+    private Future<PlacementInput> improve(PlacementEffect.Improve wish) {
         List<Result.Capabilities> nodes = members.working().stream()
                 .filter(node -> wish.way().runsOn(node.node()) || !cache.choice.mustWait(node))
                 .toList();
@@ -561,16 +561,16 @@ final class PlacementDriver implements HeartbeatMonitor.Listener, NodeDiscovery.
     }
 
     private void transfer(long ticket, Future<?> done) {
-        done.onSuccess(_ -> feed(new UpkeepInput.Loaded(ticket)))
-                .onFailure(failure -> feed(new UpkeepInput.NotLoaded(
+        done.onSuccess(_ -> feed(new PlacementInput.Loaded(ticket)))
+                .onFailure(failure -> feed(new PlacementInput.NotLoaded(
                         ticket, String.valueOf(failure.getMessage()), CommandException.codeOf(failure))));
     }
 
-    void announce(UpkeepEffect.Use use) {
+    void announce(PlacementEffect.Use use) {
         ServedModel known = known();
-        Way way = use.way();
+        PipelineRoute way = use.way();
         reviewContext();
-        Standing planned = use.planned();
+        ShardHolders planned = use.planned();
         LOG.info("ready: {} on {}", known.name(), way);
         reached(StartupMilestone.SWARM_READY, "the swarm is ready: a canary token passed through every stage");
         var stages = new ArrayList<LifecycleMessage.StageOf>();

@@ -16,7 +16,7 @@ import shoal.bridge.kernel.host.HelperStage;
 import shoal.bridge.kernel.host.HostKernels;
 import shoal.codec.command.CommandException;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupMessage;
 import shoal.codec.wire.ErrorCode;
 import shoal.verticles.mesh.MeshPort;
@@ -66,7 +66,7 @@ final class TensorParallelWorker implements Membership {
                         () -> new HelperFile(around, group, rank, kernels, () -> ended))
                 .onSuccess(_ -> LOG.info(
                         "holds {} % of the rows of layers {}, to help node {}",
-                        100 * group.deal().share(rank).held() / Deal.WHOLE,
+                        100 * group.deal().share(rank).held() / RowShares.WHOLE,
                         group.layers(),
                         group.leader().toShortHex()))
                 .onFailure(failure -> {

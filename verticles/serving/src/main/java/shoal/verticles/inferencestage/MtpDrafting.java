@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
-import shoal.engine.generate.DraftBlock;
+import shoal.engine.generate.MtpDrafter;
 import shoal.engine.model.Batch;
 import shoal.engine.model.Stage;
 import shoal.engine.sampling.Sampler;
@@ -22,22 +22,22 @@ import shoal.codec.wire.Slice;
 
 /** Runs a last stage's draft block, the layer for multi-token prediction (MTP), for all of its sequences. On the computing thread alone. */
 final class MtpDrafting {
-    private final DraftBlock block;
-    private final Map<Long, DraftBlock.Text> texts = new HashMap<>();
+    private final MtpDrafter block;
+    private final Map<Long, MtpDrafter.Text> texts = new HashMap<>();
     private final Map<Long, Sampler> samplers = new HashMap<>();
 
-    private MtpDrafting(DraftBlock block) {
+    private MtpDrafting(MtpDrafter block) {
         this.block = block;
     }
 
     /** Null if the stage has no draft block. */
     static @Nullable MtpDrafting of(Stage stage) {
-        DraftBlock block = DraftBlock.of(stage);
+        MtpDrafter block = MtpDrafter.of(stage);
         return block == null ? null : new MtpDrafting(block);
     }
 
     void open(BatchFrame.OpenSequence open) {
-        samplers.put(open.session(), DraftBlock.samplerLike(open.sampling()));
+        samplers.put(open.session(), MtpDrafter.samplerLike(open.sampling()));
     }
 
     /** The batch, changed so that it gives the final states that the block needs. */
@@ -54,7 +54,7 @@ final class MtpDrafting {
         }
         for (int i = 0; batch.finalStates() != null && i < head.slices().size(); i++) {
             Slice slice = head.slices().get(i);
-            DraftBlock.Text parent = slice.parent() == 0 ? null : texts.get(slice.parent());
+            MtpDrafter.Text parent = slice.parent() == 0 ? null : texts.get(slice.parent());
             texts.computeIfAbsent(
                             slice.session(), _ -> parent == null ? block.open() : parent.fork(slice.firstPosition()))
                     .follow(slice.firstPosition(), slice.tokenCount(), firstRows[order.applyAsInt(i)]);
@@ -63,7 +63,7 @@ final class MtpDrafting {
 
     /** Adds the guesses that a slice asks for, after the last token that was chosen for it. */
     void guess(Slice slice, SessionToken chosen, List<DraftedTokens> to) {
-        DraftBlock.Text text = texts.get(slice.session());
+        MtpDrafter.Text text = texts.get(slice.session());
         Sampler sampler = samplers.get(slice.session());
         if (text == null || sampler == null) {
             return;
@@ -77,7 +77,7 @@ final class MtpDrafting {
 
     void close(long session) {
         samplers.remove(session);
-        DraftBlock.Text text = texts.remove(session);
+        MtpDrafter.Text text = texts.remove(session);
         if (text != null) {
             text.close();
         }

@@ -31,9 +31,9 @@ import shoal.core.models.DiskMessage;
 import shoal.core.models.DiskReport;
 import shoal.core.models.MemberDisk;
 import shoal.core.models.ModelList;
-import shoal.core.models.Survey;
-import shoal.core.lifecycle.ResidencyInput;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.models.DiskSurvey;
+import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -91,7 +91,7 @@ final class DiskReportCollector {
         memory = new DiskMemory(book.models());
         told = new ConcurrentHashMap<>(memory.reports());
         told.forEach((machine, last) ->
-                bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, last.report(), false)));
+                bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new LifecycleInput.Disk(machine, last.report(), false)));
     }
 
     /** On the context. */
@@ -172,17 +172,17 @@ final class DiskReportCollector {
     }
 
     /** Asks the members that are not known to be off, which also brings the lists into step. It blocks. */
-    Survey survey() {
+    DiskSurvey survey() {
         return survey(_ -> true);
     }
 
     /** In a large swarm, the same among the controllers alone if they are enough: they usually have each model. */
-    Survey surveyUntil(Predicate<Survey> isEnough) {
+    DiskSurvey surveyUntil(Predicate<DiskSurvey> isEnough) {
         if (isLarge()) {
-            SwarmPicture swarm = bus.await(bus.clusterState(false));
-            ControlPlane plane = ControlPlane.of(book.roster(), id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
-            Survey all = survey(plane::includes);
-            var asked = new Survey(
+            ClusterState swarm = bus.await(bus.clusterState(false));
+            ControlPlane plane = ControlPlane.of(book.roster(), id -> swarm.presence(id) == ClusterState.Presence.OFF);
+            DiskSurvey all = survey(plane::includes);
+            var asked = new DiskSurvey(
                     all.list(),
                     all.machines().stream()
                             .filter(seen -> plane.includes(seen.member().id()))
@@ -194,7 +194,7 @@ final class DiskReportCollector {
         return survey();
     }
 
-    private Survey survey(Predicate<NodeId> whom) {
+    private DiskSurvey survey(Predicate<NodeId> whom) {
         Replies replies = replies(whom);
         var reports = new HashMap<NodeId, DiskReport>();
         replies.byMachine.forEach((machine, reply) -> reports.put(machine, reply.report()));
@@ -203,24 +203,24 @@ final class DiskReportCollector {
 
     /** All members' disks by their last reports, without a question to any. It blocks. */
     List<MemberDisk> known() {
-        SwarmPicture swarm = bus.await(bus.clusterState(false));
+        ClusterState swarm = bus.await(bus.clusterState(false));
         List<Member> members = book.roster().members();
         // A member of another version reports nothing, but its disk is not lost, and its copies must not be replaced.
-        Function<NodeId, SwarmPicture.Presence> presenceOf =
-                id -> book.versions().runsOther(id) ? SwarmPicture.Presence.ON : swarm.presence(id);
-        Function<SwarmPicture.Presence, Set<NodeId>> with = presence -> members.stream()
+        Function<NodeId, ClusterState.Presence> presenceOf =
+                id -> book.versions().runsOther(id) ? ClusterState.Presence.ON : swarm.presence(id);
+        Function<ClusterState.Presence, Set<NodeId>> with = presence -> members.stream()
                 .map(Member::id)
                 .filter(id -> presenceOf.apply(id) == presence)
                 .collect(Collectors.toSet());
         Map<NodeId, Long> offSince = memory.offSince(
-                with.apply(SwarmPicture.Presence.OFF),
-                with.apply(SwarmPicture.Presence.ON),
+                with.apply(ClusterState.Presence.OFF),
+                with.apply(ClusterState.Presence.ON),
                 book.clock().millis());
         return members.stream()
                 .map(member -> {
                     NodeId id = member.id();
                     DiskMessage last = told.getOrDefault(id, DiskMessage.NONE);
-                    return presenceOf.apply(id) == SwarmPicture.Presence.OFF
+                    return presenceOf.apply(id) == ClusterState.Presence.OFF
                             ? last.of(member, MemberDisk.State.OFF, offSince.getOrDefault(id, 0L))
                             : last.of(member, hasTold(swarm, id) ? MemberDisk.State.ON : MemberDisk.State.UNHEARD, 0);
                 })
@@ -244,9 +244,9 @@ final class DiskReportCollector {
                 .toList();
     }
 
-    private boolean hasTold(SwarmPicture swarm, NodeId machine) {
-        return swarm.machines().get(machine) instanceof SwarmPicture.Seen seen
-                && seen.presence() == SwarmPicture.Presence.ON
+    private boolean hasTold(ClusterState swarm, NodeId machine) {
+        return swarm.machines().get(machine) instanceof ClusterState.Seen seen
+                && seen.presence() == ClusterState.Presence.ON
                 && seen.hasToldDisk()
                 && told.containsKey(machine);
     }
@@ -283,7 +283,7 @@ final class DiskReportCollector {
         }
         LOG.debug("asking {} machines for their disks", asked.size());
         return bus.clusterState(true).compose(swarm -> {
-            asked.keySet().removeIf(id -> swarm.presence(id) == SwarmPicture.Presence.OFF);
+            asked.keySet().removeIf(id -> swarm.presence(id) == ClusterState.Presence.OFF);
             return Future.join(List.copyOf(asked.values()));
         });
     }
@@ -349,6 +349,6 @@ final class DiskReportCollector {
 
     private void tell(NodeId machine, DiskMessage message) {
         told.put(machine, message);
-        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Disk(machine, message.report(), true));
+        bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new LifecycleInput.Disk(machine, message.report(), true));
     }
 }

@@ -13,7 +13,7 @@ import shoal.core.models.DiskReport;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.verticles.membership.ModelListRecord;
 
 /**
@@ -62,7 +62,7 @@ public final class DisplacedModels {
     }
 
     /** Call it before these weights get the name. It blocks. @param survey is asked only if it decides */
-    static void keep(ModelsContext host, String name, Hash256 weights, Supplier<Survey> survey, Consumer<String> notes)
+    static void keep(ModelsContext host, String name, Hash256 weights, Supplier<DiskSurvey> survey, Consumer<String> notes)
             throws IOException {
         ModelListRecord book = host.book().models();
         if (book.list().find(name).orElse(null) instanceof ModelEntry old
@@ -86,7 +86,7 @@ public final class DisplacedModels {
                         host.bus().await(host.bus().clusterState(false)).survey(host.list()).machines().stream()
                                 .filter(seen ->
                                         !seen.member().id().equals(host.book().machine()))
-                                .map(Survey.Seen::report)
+                                .map(DiskSurvey.Seen::report)
                                 .toList(),
                         projector.piecesRoot());
         return stays
@@ -101,10 +101,10 @@ public final class DisplacedModels {
     }
 
     /** An original on a machine that is off may never return. */
-    private static boolean hasOnlyCopies(Survey survey, ModelFiles files) {
+    private static boolean hasOnlyCopies(DiskSurvey survey, ModelFiles files) {
         return survey.isWhole(CopyPlan.weightsOf(files), _ -> true)
                 && survey.machines().stream()
-                        .filter(Survey.Seen::isOn)
+                        .filter(DiskSurvey.Seen::isOn)
                         .flatMap(seen -> seen.report().of(files.root()).stream())
                         .noneMatch(held -> held.pieces().isFull() && held.linkedBytes() > 0);
     }

@@ -19,7 +19,7 @@ import shoal.codec.metainfo.Pieces;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.SharePlanner;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.core.swarm.Bitfield;
 import shoal.verticles.hub.DiskSpaceCheck;
 import shoal.verticles.hub.RemoteGgufReader;
@@ -56,7 +56,7 @@ final class DistributedPull {
      *
      * @throws IOException if the disks cannot hold it
      */
-    List<ModelFiles.Share> plan(Survey survey) throws IOException {
+    List<ModelFiles.Share> plan(DiskSurvey survey) throws IOException {
         if (!pass.shares().isEmpty()
                 && pass.shares().stream()
                         .allMatch(share ->
@@ -64,7 +64,7 @@ final class DistributedPull {
             return pass.shares();
         }
         pass.discard();
-        List<Survey.Seen> machines = survey.computing();
+        List<DiskSurvey.Seen> machines = survey.computing();
         boolean isPrivate = host.book().roster().charter().isPrivate();
         if (isPrivate
                 && machines.stream()

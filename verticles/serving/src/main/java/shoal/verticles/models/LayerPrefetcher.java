@@ -26,7 +26,7 @@ import shoal.core.models.DiskKeeper;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Right;
@@ -69,11 +69,11 @@ final class LayerPrefetcher {
     }
 
     /** Returns when the layers have arrived, or are not worth the wait. */
-    void deliver(String model, Survey survey, Consumer<Progress> listener) {
+    void deliver(String model, DiskSurvey survey, Consumer<Progress> listener) {
         survey.list().find(model).map(ModelEntry::files).ifPresent(files -> deliver(files, survey, listener));
     }
 
-    private void deliver(ModelFiles files, Survey survey, Consumer<Progress> listener) {
+    private void deliver(ModelFiles files, DiskSurvey survey, Consumer<Progress> listener) {
         List<ModelFiles.Share> plan = plan(files.root(), survey);
         var progress = new DeliveryProgress(plan, System.nanoTime());
         while (progress.isWorthWaiting(System.nanoTime())) {
@@ -106,8 +106,8 @@ final class LayerPrefetcher {
     }
 
     /** The first machine that could coordinate the model is asked, since only such a one learns what the nodes can do. */
-    private List<ModelFiles.Share> plan(Hash256 root, Survey survey) {
-        List<Survey.Seen> computing = survey.computing();
+    private List<ModelFiles.Share> plan(Hash256 root, DiskSurvey survey) {
+        List<DiskSurvey.Seen> computing = survey.computing();
         if (computing.stream()
                 .allMatch(seen -> seen.report()
                         .of(root)
@@ -115,7 +115,7 @@ final class LayerPrefetcher {
                         .isPresent())) {
             return List.of();
         }
-        for (Survey.Seen seen : survey.machines()) {
+        for (DiskSurvey.Seen seen : survey.machines()) {
             if (seen.isOn()
                     && seen.member().right().includes(Right.COORDINATE)
                     && host.bus()

@@ -13,7 +13,7 @@ import shoal.codec.base.NodeId;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.Supply;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.Role;
@@ -45,7 +45,7 @@ final class ModelAvailabilityCheck {
         this.disks = disks;
     }
 
-    private @Nullable ModelFiles filesOf(String servedFile, Survey survey) {
+    private @Nullable ModelFiles filesOf(String servedFile, DiskSurvey survey) {
         return host.book()
                 .inventory()
                 .model(servedFile)
@@ -55,8 +55,8 @@ final class ModelAvailabilityCheck {
     }
 
     Supply of(String servedFile) {
-        Survey survey = disks.surveyUntil(some -> !(filesOf(servedFile, some) instanceof ModelFiles listed)
-                || some.standing(listed).state() == Survey.State.READY);
+        DiskSurvey survey = disks.surveyUntil(some -> !(filesOf(servedFile, some) instanceof ModelFiles listed)
+                || some.standing(listed).state() == DiskSurvey.State.READY);
         ModelFiles files = filesOf(servedFile, survey);
         List<NodeId> connected = host.bus().await(peers.connected()).stream()
                 .filter(peer -> peer.role() != Role.CLIENT && peer.right() != Right.GUEST)
@@ -64,7 +64,7 @@ final class ModelAvailabilityCheck {
                 .toList();
         // The owner is hashing a file that is not listed yet, and a role with a profile does not tell what it has.
         if (files == null
-                || survey.standing(files).state() == Survey.State.READY
+                || survey.standing(files).state() == DiskSurvey.State.READY
                 || connected.stream()
                         .anyMatch(id -> host.book().roster().member(id).isEmpty())) {
             return Supply.AT_HAND;
@@ -99,7 +99,7 @@ final class ModelAvailabilityCheck {
     }
 
     /** Another member may reach a hub that this one does not, so arriving pieces count for more than the own attempt. */
-    private String hubTrouble(ModelFiles files, Survey survey) {
+    private String hubTrouble(ModelFiles files, DiskSurvey survey) {
         long pieces = survey.machines().stream()
                 .flatMap(seen -> seen.report().of(files.root()).stream())
                 .mapToLong(held -> held.pieces().count())

@@ -17,7 +17,7 @@ import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.Pulls;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.SwarmModel;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.ModelPreset;
@@ -45,7 +45,7 @@ record ModelListChangeHandler(
                     ErrorCode.NOT_ALLOWED,
                     "this machine was invited only to ask. Change the swarm's models on a member that computes.");
         }
-        Survey survey = disks.survey();
+        DiskSurvey survey = disks.survey();
         switch (order) {
             case ModelChangeRequest.Pull pull -> pull(pull, survey);
             case ModelChangeRequest.Delete delete -> delete(delete, survey);
@@ -54,7 +54,7 @@ record ModelListChangeHandler(
         disks.survey();
     }
 
-    private void pull(ModelChangeRequest.Pull order, Survey before) throws IOException {
+    private void pull(ModelChangeRequest.Pull order, DiskSurvey before) throws IOException {
         ModelsContext asking = host.withHubToken(order.hubToken());
         PullTarget name = named(PullTarget.of(order.name(), order.isLocal()), before);
         // A file of this machine may have changed since it was added.
@@ -64,7 +64,7 @@ record ModelListChangeHandler(
                 listed == null ? null : host.list().find(listed.name()).orElse(null);
         if (listed != null
                 && standing(listed.name(), before)
-                        .map(now -> now.state() == Survey.State.READY)
+                        .map(now -> now.state() == DiskSurvey.State.READY)
                         .orElse(true)
                 && (entry == null
                         || !new ModelUpdateCheck(asking, pulls.origins(), line -> tell(order, line))
@@ -79,7 +79,7 @@ record ModelListChangeHandler(
     }
 
     /** The first model from an address is listed without its query. One with another query gets a name of its own. */
-    private PullTarget named(PullTarget target, Survey survey) {
+    private PullTarget named(PullTarget target, DiskSurvey survey) {
         var typed = new ModelName(target.typed());
         if (!ModelResolver.forClients(host.variables(), ResolveListener.SILENT).dependsOnQuery(target.typed())) {
             return target;
@@ -98,24 +98,24 @@ record ModelListChangeHandler(
     }
 
     /** A new stamp makes a model of {@code up} stay, and wins over a removal on a machine that is out of reach. */
-    private void confirm(ModelEntry entry, Survey survey, ModelChangeRequest.Pull order) throws IOException {
+    private void confirm(ModelEntry entry, DiskSurvey survey, ModelChangeRequest.Pull order) throws IOException {
         if (entry.isCopy()) {
             tell(order, entry.name() + " is the swarm's copy of " + entry.source());
         }
-        boolean isApart = !survey.machines().stream().allMatch(Survey.Seen::isOn);
+        boolean isApart = !survey.machines().stream().allMatch(DiskSurvey.Seen::isOn);
         if ((entry.state() == ModelEntry.State.NAMED || isApart) && entry.files() != null && !entry.withheld()) {
             host.book().models().put(entry.pulledAt(host.book().models().stampFor(entry.name())));
         }
     }
 
     /** Begins the pull unless a member runs it, and tells its steps. @param entry of the model that has the name now */
-    private void follow(PullTarget name, @Nullable ModelEntry entry, Survey before, ModelChangeRequest.Pull order) {
+    private void follow(PullTarget name, @Nullable ModelEntry entry, DiskSurvey before, ModelChangeRequest.Pull order) {
         boolean isComing = standing(name.shown(), before)
-                .filter(now -> now.state() == Survey.State.PULLING)
+                .filter(now -> now.state() == DiskSurvey.State.PULLING)
                 .isPresent();
         if (!isComing && entry != null && entry.isCopy()) {
             String trouble = standing(name.shown(), before)
-                    .filter(now -> now.state() == Survey.State.INCOMPLETE)
+                    .filter(now -> now.state() == DiskSurvey.State.INCOMPLETE)
                     .map(now -> ", and " + now.reason().replace(" Pull it again.", ""))
                     .orElse(".");
             throw new CommandException(
@@ -153,9 +153,9 @@ record ModelListChangeHandler(
             if (own != null && !own.end().getNow("").isEmpty()) {
                 throw new CommandException(own.end().join());
             }
-            Survey survey = disks.survey();
+            DiskSurvey survey = disks.survey();
             survey.pullsOf(name.shown()).forEach(each -> stamps.add(each.pull().stamp()));
-            Survey.Standing now = standing(name.shown(), survey)
+            DiskSurvey.Standing now = standing(name.shown(), survey)
                     .orElseThrow(() -> new CommandException("the pull of " + name.shown()
                             + (survey.list()
                                             .find(name.shown())
@@ -174,7 +174,7 @@ record ModelListChangeHandler(
                 }
                 case PULLING -> step = new Progress(now.reason(), now.completed(), now.total());
                 case INCOMPLETE, FAILED -> {
-                    if (own != null || now.state() == Survey.State.FAILED) {
+                    if (own != null || now.state() == DiskSurvey.State.FAILED) {
                         throw new CommandException(name.shown() + ": " + now.reason());
                     }
                     // What seemed to be coming was a check of old files, or a pull whose machine is off now.
@@ -186,7 +186,7 @@ record ModelListChangeHandler(
     }
 
     /** A later change to its name ends a pull. The name then has a model, but not the one that was asked for. @param stamps of its pulls */
-    private static void requireResult(PullTarget name, Set<Long> stamps, Survey before, Survey after) {
+    private static void requireResult(PullTarget name, Set<Long> stamps, DiskSurvey before, DiskSurvey after) {
         ModelEntry now = after.list().find(name.shown()).orElseThrow();
         if (!stamps.isEmpty()
                 && now.stamp() > Collections.max(stamps)
@@ -196,7 +196,7 @@ record ModelListChangeHandler(
         }
     }
 
-    private static Optional<Hash256> weights(Survey survey, PullTarget name) {
+    private static Optional<Hash256> weights(DiskSurvey survey, PullTarget name) {
         return survey.list().find(name.shown()).map(ModelEntry::files).map(ModelFiles::root);
     }
 
@@ -204,29 +204,29 @@ record ModelListChangeHandler(
         boolean _ = order.progress().test(Progress.note(line));
     }
 
-    private void deliver(String name, Survey survey, ModelChangeRequest.Pull order) {
+    private void deliver(String name, DiskSurvey survey, ModelChangeRequest.Pull order) {
         deliveries.deliver(name, survey, step -> {
             boolean _ = order.progress().test(step); // The layers are sent without a client too.
         });
     }
 
     /** That of its pull while one runs, and else that of its files. */
-    private Optional<Survey.Standing> standing(String name, Survey survey) {
-        Optional<Survey.Standing> ofPull =
-                survey.pullsOf(name).stream().findFirst().map(Survey::standing);
-        return ofPull.filter(now -> now.state() == Survey.State.PULLING)
+    private Optional<DiskSurvey.Standing> standing(String name, DiskSurvey survey) {
+        Optional<DiskSurvey.Standing> ofPull =
+                survey.pullsOf(name).stream().findFirst().map(DiskSurvey::standing);
+        return ofPull.filter(now -> now.state() == DiskSurvey.State.PULLING)
                 .or(() -> survey.list().find(name).map(ModelEntry::files).map(survey::standing))
                 .or(() -> ofPull);
     }
 
-    private void delete(ModelChangeRequest.Delete order, Survey survey) throws IOException {
+    private void delete(ModelChangeRequest.Delete order, DiskSurvey survey) throws IOException {
         ModelListRecord book = host.book().models();
         if (order.sourcesOnly()) {
             book.put(described(order.name()).withoutSources());
         } else {
             Optional<String> listed = find(order.name()).map(SwarmModel::name);
             String name = listed.orElse(ModelName.withoutSecrets(order.name()));
-            List<Survey.Running> running = survey.pullsOf(name);
+            List<DiskSurvey.Running> running = survey.pullsOf(name);
             if (listed.isEmpty() && running.isEmpty()) {
                 throw unknown(name);
             }
@@ -236,7 +236,7 @@ record ModelListChangeHandler(
         keeper.tidy();
     }
 
-    private void copy(ModelChangeRequest.Copy order, Survey survey) throws IOException {
+    private void copy(ModelChangeRequest.Copy order, DiskSurvey survey) throws IOException {
         // Ollama's command adds the tag.
         String name = PullTarget.checked(order.name()).replaceFirst(":latest$", "");
         ModelEntry original = described(order.original());

@@ -9,7 +9,7 @@ import shoal.core.models.DiskReport;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.core.models.SwarmModel;
 import shoal.verticles.membership.ModelListRecord;
 import tools.jackson.databind.json.JsonMapper;
@@ -20,15 +20,15 @@ import tools.jackson.databind.node.ObjectNode;
 final class ModelListing {
     private ModelListing() {}
 
-    static String json(ModelListRecord book, Survey survey, boolean mayChange) {
+    static String json(ModelListRecord book, DiskSurvey survey, boolean mayChange) {
         ModelList list = survey.list();
         var rows = new LinkedHashMap<String, ObjectNode>();
         for (SwarmModel model : book.all()) {
             ModelEntry entry = list.find(model.name()).orElse(null);
             ModelFiles files = entry == null ? null : entry.files();
             // The files are unknown while the owner's machine hashes them.
-            Survey.Standing standing = files == null
-                    ? new Survey.Standing(Survey.State.READY, "", 0, 0, List.of())
+            DiskSurvey.Standing standing = files == null
+                    ? new DiskSurvey.Standing(DiskSurvey.State.READY, "", 0, 0, List.of())
                     : survey.standing(files);
             ObjectNode row = row(
                     model.name(),
@@ -47,10 +47,10 @@ final class ModelListing {
             }
             rows.put(ModelName.plain(model.name()), row);
         }
-        for (Survey.Running running : survey.pulls().reversed()) {
+        for (DiskSurvey.Running running : survey.pulls().reversed()) {
             DiskReport.Pull pull = running.pull();
-            Survey.Standing standing = Survey.standing(running);
-            if (standing.state() == Survey.State.PULLING
+            DiskSurvey.Standing standing = DiskSurvey.standing(running);
+            if (standing.state() == DiskSurvey.State.PULLING
                     || list.find(pull.name()).filter(ModelEntry::isListed).isEmpty()) {
                 rows.put(
                         ModelName.plain(pull.name()),
@@ -60,7 +60,7 @@ final class ModelListing {
                                 pull.name(),
                                 Instant.ofEpochMilli(pull.stamp()),
                                 standing));
-            } else if (standing.state() == Survey.State.FAILED
+            } else if (standing.state() == DiskSurvey.State.FAILED
                     && rows.get(ModelName.plain(pull.name())) instanceof ObjectNode listed) {
                 listed.put("update_failure", standing.reason());
             }
@@ -70,7 +70,7 @@ final class ModelListing {
         return json.toString();
     }
 
-    private static ObjectNode row(String name, String file, String source, Instant modified, Survey.Standing standing) {
+    private static ObjectNode row(String name, String file, String source, Instant modified, DiskSurvey.Standing standing) {
         ObjectNode row = JsonMapper.shared()
                 .createObjectNode()
                 .put("name", name)
@@ -87,7 +87,7 @@ final class ModelListing {
         return row;
     }
 
-    private static void addDisk(ArrayNode disks, Survey.Seen seen, ModelFiles files) {
+    private static void addDisk(ArrayNode disks, DiskSurvey.Seen seen, ModelFiles files) {
         List<DiskReport.Held> held = files.all().stream()
                 .flatMap(file -> seen.report().of(file.piecesRoot()).stream())
                 .filter(file -> file.bytes() + file.linkedBytes() + file.sourceBytes() > 0)

@@ -12,7 +12,7 @@ import shoal.core.models.DiskMessage;
 import shoal.core.models.MemberDisk;
 import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.verticles.membership.LocalSwarmRecords;
 import shoal.verticles.membership.ModelListRecord;
 import shoal.verticles.order.Reply;
@@ -39,7 +39,7 @@ public final class ModelReplicationReport {
     }
 
     static List<Reply.Copies> of(ModelListRecord book, CopyPlan plan) {
-        Survey survey = plan.survey();
+        DiskSurvey survey = plan.survey();
         return book.all().stream()
                 .flatMap(model -> survey
                         .list()
@@ -50,8 +50,8 @@ public final class ModelReplicationReport {
                 .toList();
     }
 
-    private static Reply.Copies of(String name, ModelFiles files, CopyPlan plan, Survey survey) {
-        List<Survey.Seen> holders = survey.machines().stream()
+    private static Reply.Copies of(String name, ModelFiles files, CopyPlan plan, DiskSurvey survey) {
+        List<DiskSurvey.Seen> holders = survey.machines().stream()
                 .filter(seen -> seen.percentOf(files) > 0)
                 .toList();
         return new Reply.Copies(

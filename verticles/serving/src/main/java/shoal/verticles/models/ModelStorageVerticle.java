@@ -22,7 +22,7 @@ import shoal.core.models.DiskKeeper;
 import shoal.core.models.DiskMessage;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.codec.wire.Role;
 import shoal.codec.wire.StreamKind;
 import shoal.verticles.bus.BusAddresses;
@@ -199,7 +199,7 @@ public final class ModelStorageVerticle extends VerticleBase {
                 || SwarmSwitch.toBring(book).isEmpty()) {
             return true;
         }
-        if (disks.survey().machines().stream().filter(Survey.Seen::isOn).count() < 2) {
+        if (disks.survey().machines().stream().filter(DiskSurvey.Seen::isOn).count() < 2) {
             return false;
         }
         change.listBrought(book);

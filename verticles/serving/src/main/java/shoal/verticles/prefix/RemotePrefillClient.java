@@ -17,7 +17,7 @@ import shoal.bridge.kernel.CacheShape;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.SequenceMemory;
 import shoal.engine.model.Stage;
-import shoal.engine.prefix.PrefillReader;
+import shoal.engine.prefix.RemotePrefiller;
 import shoal.engine.prefix.PrefillReceiver;
 import shoal.engine.prefix.PrefixStates;
 import shoal.codec.base.Arithmetic;
@@ -31,7 +31,7 @@ import shoal.verticles.peer.PeerConnection;
 /** Has another machine prefill a prompt, if that is measured to be faster. Whatever goes wrong, the prompt is prefilled here instead. */
 public final class RemotePrefillClient implements PromptSource {
     /** Fewer new tokens are prefilled here without a question. The measurement alone takes about as many. */
-    private static final int LEAST_TOKENS = PrefillReader.MOST_MEASURED + 1;
+    private static final int LEAST_TOKENS = RemotePrefiller.MOST_MEASURED + 1;
 
     /** The next turn of a chat does not repeat a prompt's last tokens, so a state that cannot be cut must end before them. */
     private static final int TEMPLATE_TAIL = 8;
@@ -117,7 +117,7 @@ public final class RemotePrefillClient implements PromptSource {
             line.send(new PrefillMessage.Ask(kind.get().model(), false));
             if (localNanosPerToken == 0) {
                 localNanosPerToken =
-                        PrefillReader.nanosPerToken(end -> PrefixStates.read(stage, own, tokens, end, _ -> {}));
+                        RemotePrefiller.nanosPerToken(end -> PrefixStates.read(stage, own, tokens, end, _ -> {}));
             }
             int here = Math.max(held, own.length());
             long localNanos = localNanosPerToken * (tokens.length - here);

@@ -15,7 +15,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import shoal.bridge.kernel.CacheType;
 import shoal.engine.model.Stage;
-import shoal.engine.prefix.PrefillReader;
+import shoal.engine.prefix.RemotePrefiller;
 import shoal.engine.prefix.WholeModel;
 import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
@@ -81,7 +81,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
     private Future<Long> speed(Hash256 model, WholeModel whole) {
         return speeds.computeIfAbsent(model, _ -> {
             vertx.setTimer(MEASURED_MILLIS, _ -> speeds.remove(model));
-            return worker.executeBlocking(() -> PrefillReader.measure(whole.stages()), false);
+            return worker.executeBlocking(() -> RemotePrefiller.measure(whole.stages()), false);
         });
     }
 
@@ -223,7 +223,7 @@ public final class RemotePrefillVerticle extends VerticleBase {
             Bounds.requireRange("the number of tokens", tokens.length, 1, model.mostTokens());
             int vocabulary = model.stages().getFirst().stage().config().vocabulary();
             Arrays.stream(tokens).forEach(token -> Bounds.requireRange("a token id", token, 0, vocabulary - 1));
-            try (var prefiller = new PrefillReader(model.stages())) {
+            try (var prefiller = new RemotePrefiller(model.stages())) {
                 prefiller.read(tokens, CacheType.of(request.cache()), this::send);
             }
             return tokens.length;

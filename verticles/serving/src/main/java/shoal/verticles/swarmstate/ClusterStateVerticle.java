@@ -15,16 +15,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.codec.base.NodeId;
 import shoal.core.models.Supply;
 import shoal.core.lifecycle.ClusterSummary;
 import shoal.core.lifecycle.Report;
 import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.Residency;
-import shoal.core.lifecycle.ResidencyEffect;
-import shoal.core.lifecycle.ResidencyInput;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ModelLifecycle;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.codec.wire.Right;
@@ -38,41 +38,41 @@ import shoal.verticles.peer.FrameStream;
 import shoal.verticles.peer.PeerConnection;
 import shoal.verticles.peer.PeerNetwork;
 
-/** Drives the process's {@link Residency}: it carries the reports, and tells the cluster state to all who ask. One event loop. */
+/** Drives the process's {@link ModelLifecycle}: it carries the reports, and tells the cluster state to all who ask. One event loop. */
 public final class ClusterStateVerticle extends VerticleBase {
     /** Longer than the 15 s for which a large swarm awaits a reply, so that none is dropped that would have kept its machine on. */
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(20);
 
     private final PeerNetwork peers;
     private final CommandBus bus;
-    private final Residency residency;
+    private final ModelLifecycle residency;
     private final CoordinatorPoller polled;
     private final Deque<Promise<Void>> looks = new ArrayDeque<>();
-    private StateMachineDriver<ResidencyInput, ResidencyEffect> driver;
+    private StateMachineDriver<LifecycleInput, LifecycleEffect> driver;
 
     /** @param memoryBytes what the process gives to models */
     @SuppressWarnings("NullAway.Init") // the driver needs the verticle's context
     public ClusterStateVerticle(PeerNetwork peers, CommandBus bus, Profile profile, long memoryBytes) {
         this.peers = peers;
         this.bus = bus;
-        residency = new Residency(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
+        residency = new ModelLifecycle(peers.nodeId(), new SecureRandom().nextLong() | 1, memoryBytes).watchingFiles();
         polled = new CoordinatorPoller(peers, bus, profile, this::clusterState, this::feed);
     }
 
     @Override
     public Future<?> start() {
-        driver = new StateMachineDriver<>(vertx, new Publishing(), new ResidencyInput.Tick(), this::carryOut);
+        driver = new StateMachineDriver<>(vertx, new Publishing(), new LifecycleInput.Tick(), this::carryOut);
         bus.listen(BusAddresses.CLUSTER_STATE_UPDATES, this::feed);
         bus.listen(BusAddresses.MEMORY_OFFERED, bytes -> {
             residency.offer(bytes);
-            feed(new ResidencyInput.Tick());
+            feed(new LifecycleInput.Tick());
         });
         bus.answerLocally(
                 BusAddresses.CLUSTER_STATE,
                 look -> later(() -> look).compose(this::look).compose(_ -> later(this::clusterState)));
         peers.onStream(
                 StreamKind.MEMBERS,
-                MembershipFrame.Residency.class::isInstance,
+                MembershipFrame.ModelReport.class::isInstance,
                 stream -> stream.onFrame(frame -> answer(stream, frame)));
         peers.onPeer(this::stirred);
         peers.onPeerLost(this::stirred);
@@ -85,15 +85,15 @@ public final class ClusterStateVerticle extends VerticleBase {
         return Future.succeededFuture();
     }
 
-    /** The reasons for waits have no {@link ResidencyEffect} of their own. */
-    private final class Publishing implements Machine<ResidencyInput, ResidencyEffect> {
+    /** The reasons for waits have no {@link LifecycleEffect} of their own. */
+    private final class Publishing implements StateMachine<LifecycleInput, LifecycleEffect> {
         private Map<String, RequestStatus> told = Map.of();
 
         /** The HTTP server starts later, and hears them at its first look. */
         @Override
-        public List<ResidencyEffect> handle(ResidencyInput input, long nowNanos) {
-            List<ResidencyEffect> effects = residency.handle(input, nowNanos);
-            if (!residency.waits().equals(told) || input instanceof ResidencyInput.Look && !told.isEmpty()) {
+        public List<LifecycleEffect> handle(LifecycleInput input, long nowNanos) {
+            List<LifecycleEffect> effects = residency.handle(input, nowNanos);
+            if (!residency.waits().equals(told) || input instanceof LifecycleInput.Look && !told.isEmpty()) {
                 told = residency.waits();
                 bus.tell(BusAddresses.MODEL_WAITS, told);
             }
@@ -106,11 +106,11 @@ public final class ClusterStateVerticle extends VerticleBase {
         }
     }
 
-    private SwarmPicture clusterState() {
+    private ClusterState clusterState() {
         return residency.picture(StateMachineDriver.nowNanos());
     }
 
-    private Future<?> look(ResidencyInput.Look look) {
+    private Future<?> look(LifecycleInput.Look look) {
         feed(look);
         if (!look.confirms()) {
             polled.refresh();
@@ -121,7 +121,7 @@ public final class ClusterStateVerticle extends VerticleBase {
     }
 
     /** Inputs come on the context and on its duplicates. All are queued, so that none overtakes another. */
-    private void feed(ResidencyInput input) {
+    private void feed(LifecycleInput input) {
         context.runOnContext(_ -> driver.feed(input));
     }
 
@@ -132,7 +132,7 @@ public final class ClusterStateVerticle extends VerticleBase {
 
     private void stirred(PeerConnection peer) {
         if (peer.role() != Role.CLIENT) {
-            feed(new ResidencyInput.Stirred(peer.id()));
+            feed(new LifecycleInput.Stirred(peer.id()));
             polled.stirred(peer);
         }
     }
@@ -152,32 +152,32 @@ public final class ClusterStateVerticle extends VerticleBase {
     }
 
     private Report heard(PeerConnection from, Frame frame) {
-        Report report = Report.of((MembershipFrame.Residency) frame);
+        Report report = Report.of((MembershipFrame.ModelReport) frame);
         if (from.right() == Right.COORDINATE) {
             bus.tell(BusAddresses.RUNNERS, report.runners());
-            ClusterSummary summary = Report.summaryOf((MembershipFrame.Residency) frame);
+            ClusterSummary summary = Report.summaryOf((MembershipFrame.ModelReport) frame);
             context.runOnContext(_ -> residency.hear(from.id(), summary, StateMachineDriver.nowNanos()));
         }
-        feed(new ResidencyInput.Heard(from.id(), report));
+        feed(new LifecycleInput.Heard(from.id(), report));
         return report;
     }
 
-    private void carryOut(ResidencyEffect effect) {
+    private void carryOut(LifecycleEffect effect) {
         switch (effect) {
-            case ResidencyEffect.Exchange(NodeId with, Report report) -> call(with, peer -> exchange(peer, report));
-            case ResidencyEffect.Probe(NodeId machine) -> call(machine, this::ping);
-            case ResidencyEffect.AskSupply(String file) ->
+            case LifecycleEffect.Exchange(NodeId with, Report report) -> call(with, peer -> exchange(peer, report));
+            case LifecycleEffect.Probe(NodeId machine) -> call(machine, this::ping);
+            case LifecycleEffect.AskSupply(String file) ->
                 bus.ask(BusAddresses.SUPPLY, file)
                         .otherwise(Supply.AT_HAND)
-                        .onSuccess(supply -> feed(new ResidencyInput.Supplied(file, supply)));
-            case ResidencyEffect.Confirmed() -> looks.removeFirst().complete();
-            case ResidencyEffect.Start _,
-                    ResidencyEffect.Steer _,
-                    ResidencyEffect.Stop _,
-                    ResidencyEffect.Keep _,
-                    ResidencyEffect.Admit _,
-                    ResidencyEffect.Wait _,
-                    ResidencyEffect.Refuse _ -> bus.tell(BusAddresses.DECISIONS, effect);
+                        .onSuccess(supply -> feed(new LifecycleInput.Supplied(file, supply)));
+            case LifecycleEffect.Confirmed() -> looks.removeFirst().complete();
+            case LifecycleEffect.Start _,
+                    LifecycleEffect.Steer _,
+                    LifecycleEffect.Stop _,
+                    LifecycleEffect.Keep _,
+                    LifecycleEffect.Admit _,
+                    LifecycleEffect.Wait _,
+                    LifecycleEffect.Refuse _ -> bus.tell(BusAddresses.DECISIONS, effect);
         }
     }
 
@@ -185,7 +185,7 @@ public final class ClusterStateVerticle extends VerticleBase {
     private void call(NodeId machine, Consumer<PeerConnection> question) {
         peers.connect(machine)
                 .onSuccess(question::accept)
-                .onFailure(_ -> feed(new ResidencyInput.Unreachable(machine)));
+                .onFailure(_ -> feed(new LifecycleInput.Unreachable(machine)));
     }
 
     private void exchange(PeerConnection peer, Report own) {
@@ -198,6 +198,6 @@ public final class ClusterStateVerticle extends VerticleBase {
 
     private void ping(PeerConnection peer) {
         peer.ask(StreamKind.DHT, new DhtFrame.Ping(), ASK_TIMEOUT)
-                .onSuccess(_ -> feed(new ResidencyInput.Answered(peer.id())));
+                .onSuccess(_ -> feed(new LifecycleInput.Answered(peer.id())));
     }
 }

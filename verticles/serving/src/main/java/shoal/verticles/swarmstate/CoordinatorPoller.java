@@ -18,10 +18,10 @@ import org.slf4j.LoggerFactory;
 import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.core.models.ModelFacts;
-import shoal.core.lifecycle.CoordinatorCard;
-import shoal.core.lifecycle.ResidencyInput;
-import shoal.core.lifecycle.SwarmPicture;
-import shoal.codec.wire.Duty;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.LifecycleInput;
+import shoal.core.lifecycle.ClusterState;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.Right;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.CoordinatorDiscovery;
@@ -48,9 +48,9 @@ final class CoordinatorPoller {
     private final PeerNetwork peers;
     private final CommandBus bus;
     private final Profile profile;
-    private final Supplier<SwarmPicture> clusterState;
-    private final Consumer<ResidencyInput> listener;
-    private final Map<NodeId, List<CoordinatorCard>> told = new HashMap<>();
+    private final Supplier<ClusterState> clusterState;
+    private final Consumer<LifecycleInput> listener;
+    private final Map<NodeId, List<CoordinatorStatus>> told = new HashMap<>();
 
     /** No poll waits for these. They are asked on the side, and count again once they answer. */
     private final Set<NodeId> unanswered = new HashSet<>();
@@ -68,8 +68,8 @@ final class CoordinatorPoller {
             PeerNetwork peers,
             CommandBus bus,
             Profile profile,
-            Supplier<SwarmPicture> clusterState,
-            Consumer<ResidencyInput> listener) {
+            Supplier<ClusterState> clusterState,
+            Consumer<LifecycleInput> listener) {
         this.peers = peers;
         this.bus = bus;
         this.profile = profile;
@@ -133,7 +133,7 @@ final class CoordinatorPoller {
 
     /** A member that is listed in the DHT is connected anyway, and polled only if its hello calls for that. */
     private Future<Set<NodeId>> coordinators() {
-        SwarmPicture swarm = clusterState.get();
+        ClusterState swarm = clusterState.get();
         if (lookup.isComplete() && !swarm.hasSteward()) {
             lookup = CoordinatorDiscovery.listed(bus, profile.cluster().name(), peers.nodeId())
                     .onSuccess(found -> {
@@ -180,17 +180,17 @@ final class CoordinatorPoller {
                 });
     }
 
-    private void tell(NodeId coordinator, List<CoordinatorCard> cards) {
-        List<CoordinatorCard> before = cards.isEmpty() ? told.remove(coordinator) : told.put(coordinator, cards);
+    private void tell(NodeId coordinator, List<CoordinatorStatus> cards) {
+        List<CoordinatorStatus> before = cards.isEmpty() ? told.remove(coordinator) : told.put(coordinator, cards);
         if (!cards.equals(before == null ? List.of() : before)) {
-            listener.accept(new ResidencyInput.Cards(coordinator, cards));
+            listener.accept(new LifecycleInput.Cards(coordinator, cards));
         }
     }
 
     /** One that lists no model is still looking for it. */
-    private List<CoordinatorCard> cards(NodeId coordinator, JsonNode list) {
+    private List<CoordinatorStatus> cards(NodeId coordinator, JsonNode list) {
         JsonNode self = list.path("coordinator");
-        List<CoordinatorCard> cards = list.path("data")
+        List<CoordinatorStatus> cards = list.path("data")
                 .valueStream()
                 .filter(model -> !model.path("id").asString("").isEmpty())
                 .limit(MAX_MODELS_EACH)
@@ -198,29 +198,29 @@ final class CoordinatorPoller {
                 .toList();
         return !cards.isEmpty()
                 ? cards
-                : List.of(new CoordinatorCard(
+                : List.of(new CoordinatorStatus(
                         coordinator,
                         "",
                         null,
-                        Duty.NOT_READY,
+                        CoordinatorState.NOT_READY,
                         false,
                         self.path("reason").asString("")));
     }
 
-    private CoordinatorCard card(NodeId coordinator, JsonNode model, JsonNode standing) {
+    private CoordinatorStatus card(NodeId coordinator, JsonNode model, JsonNode standing) {
         String file = model.path("id").asString("");
         boolean ready = model.path("ready").asBoolean(false);
         boolean accepting = ready || model.path("accepting").asBoolean(false);
         boolean leads = standing.path("leads").asBoolean(accepting);
-        Duty duty;
+        CoordinatorState duty;
         if (accepting) {
-            duty = ready ? Duty.SERVING : Duty.RECOVERING;
+            duty = ready ? CoordinatorState.SERVING : CoordinatorState.RECOVERING;
         } else if (standing.path("taking_over").asBoolean(false)) {
-            duty = Duty.TAKING_OVER;
+            duty = CoordinatorState.TAKING_OVER;
         } else {
-            duty = !leads ? Duty.STANDING_BY : Duty.NOT_READY;
+            duty = !leads ? CoordinatorState.STANDING_BY : CoordinatorState.NOT_READY;
         }
-        return new CoordinatorCard(
+        return new CoordinatorStatus(
                 coordinator,
                 file,
                 facts(model),

@@ -40,7 +40,7 @@ import shoal.core.draft.Proposal;
 import shoal.codec.gguf.GgmlType;
 import shoal.core.failover.Journal;
 import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineEffect;
 import shoal.core.serving.EngineInput;
@@ -197,7 +197,7 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
     }
 
     @Override
-    public Pipeline pipeline(Way route) {
+    public Pipeline pipeline(PipelineRoute route) {
         return new Pipeline(
                 route.epoch(),
                 pipeline(route, MixedSwarm::contact).hops().stream()
@@ -229,7 +229,7 @@ final class MixedSwarm extends SimSurroundings implements AutoCloseable {
     void place(List<LayerRange> cut, List<Integer> computing) {
         epoch = epoch.next();
         nodes = computing.stream().map(MixedSwarm::id).toList();
-        inputs.add(new EngineInput.Move(pipeline(new Way(epoch, cut, nodes)), false));
+        inputs.add(new EngineInput.Move(pipeline(new PipelineRoute(epoch, cut, nodes)), false));
     }
 
     /** What is under way is lost with it. Call {@link #place} next. */

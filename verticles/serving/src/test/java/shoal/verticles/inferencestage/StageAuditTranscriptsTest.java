@@ -25,7 +25,7 @@ import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
@@ -118,20 +118,20 @@ class StageAuditTranscriptsTest {
         claimsAreTrueThroughDraftsForksAndLosses(name, ActivationType.F32);
     }
 
-    /** Audits convict whoever names the same order and gets other bits. If this fails, change {@link SumOrder#NAME} with the hashes. */
+    /** Audits convict whoever names the same order and gets other bits. If this fails, change {@link ReductionOrder#NAME} with the hashes. */
     @Test
     void theOrdersNameStandsForTheseBits() throws IOException {
         try (Kernels kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1))
                         .kernels();
                 ModelFile file = ModelFile.open(STORIES)) {
-            var hashes = new StringBuilder(SumOrder.NAME);
+            var hashes = new StringBuilder(ReductionOrder.NAME);
             List<Integer> tokens = new Random(1).ints(40, 10, 250).boxed().toList();
             for (int last : new int[] {6, 7}) {
                 var setup = new StageSetup(
                         Hash256.ZERO,
                         Hash256.ZERO,
                         new LayerRange(0, last),
-                        SumOrder.NAME,
+                        ReductionOrder.NAME,
                         "f16",
                         512,
                         ActivationType.F32,
@@ -194,7 +194,7 @@ class StageAuditTranscriptsTest {
                         new AuditMessage.AskClaim(7, stage, session, length),
                         Hash256.ZERO,
                         Hash256.ZERO,
-                        SumOrder.NAME,
+                        ReductionOrder.NAME,
                         CacheType.F16);
     }
 }

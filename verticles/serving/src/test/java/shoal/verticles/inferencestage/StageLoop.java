@@ -74,7 +74,7 @@ final class StageLoop implements AutoCloseable {
     private final ArrayDeque<SchedulerInput> inputs = new ArrayDeque<>();
     final Map<Long, List<Integer>> said = new HashMap<>();
     final Map<Long, String> ended = new HashMap<>();
-    final Map<Long, SchedulerEffect.PromptRead> read = new HashMap<>();
+    final Map<Long, SchedulerEffect.PromptPrefilled> read = new HashMap<>();
     private Epoch epoch = Epoch.FIRST;
     private long now;
     float lastLogProbability;
@@ -226,7 +226,7 @@ final class StageLoop implements AutoCloseable {
                     stage.release(release);
                 }
             }
-            case SchedulerEffect.PromptRead prompt -> read.put(prompt.session(), prompt);
+            case SchedulerEffect.PromptPrefilled prompt -> read.put(prompt.session(), prompt);
             case SchedulerEffect.Emit emit -> {
                 said.get(emit.session()).add(emit.token());
                 lastLogProbability = emit.logProbability();
@@ -236,13 +236,13 @@ final class StageLoop implements AutoCloseable {
             case SchedulerEffect.Fail fail -> throw new AssertionError(fail.toString());
             case SchedulerEffect.Trouble trouble -> throw new AssertionError(trouble.toString());
             case SchedulerEffect.Proven _ -> {}
-            case SchedulerEffect.Guess wish -> {
+            case SchedulerEffect.Draft wish -> {
                 int from = wish.tokens().size();
                 List<Integer> drafts = IntStream.range(from, from + wish.most())
                         .map(Objects.requireNonNull(draftModel))
                         .boxed()
                         .toList();
-                inputs.addFirst(new SchedulerInput.Guessed(wish.session(), wish.line(), from, drafts));
+                inputs.addFirst(new SchedulerInput.Drafted(wish.session(), wish.line(), from, drafts));
             }
         }
     }

@@ -43,7 +43,7 @@ import shoal.engine.model.Stage;
 import shoal.engine.model.StageSettings;
 import shoal.engine.arch.Architectures;
 import shoal.engine.prefix.DamagedPrefixException;
-import shoal.engine.prefix.PrefillReader;
+import shoal.engine.prefix.RemotePrefiller;
 import shoal.engine.prefix.PrefillReceiver;
 import shoal.engine.prefix.PrefixStates;
 import shoal.engine.prefix.SharedStage;
@@ -190,7 +190,7 @@ class PrefixStoreTest {
         assertArrayEquals(logits(whole, prompt), logits(whole, memory, prompt));
 
         var blocks = new ArrayDeque<Frame>();
-        try (var cut = new PrefillReader(List.of(
+        try (var cut = new RemotePrefiller(List.of(
                 SharedStage.alone(stage(0, 0, CacheType.F16)),
                 SharedStage.alone(stage(1, layers - 1, CacheType.F16))))) {
             cut.read(Arrays.copyOf(PROMPT, 70), CacheType.F16, block -> blocks.add(block.toFrame()));
@@ -240,7 +240,7 @@ class PrefixStoreTest {
                 return work.get();
             }
         };
-        try (var reader = new PrefillReader(List.of(counted))) {
+        try (var reader = new RemotePrefiller(List.of(counted))) {
             reader.read(tokens, sent, block -> {
                 blocks.add(block.toFrame());
                 turnOfBlock.add(turns.get());

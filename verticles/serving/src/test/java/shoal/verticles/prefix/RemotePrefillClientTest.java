@@ -31,7 +31,7 @@ import shoal.engine.make.RandomModel;
 import shoal.engine.make.Recipe;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.StageSettings;
-import shoal.engine.prefix.PrefillReader;
+import shoal.engine.prefix.RemotePrefiller;
 import shoal.engine.prefix.SharedStage;
 import shoal.codec.base.Endpoint;
 import shoal.codec.base.Hash256;
@@ -76,7 +76,7 @@ class RemotePrefillClientTest {
         kernels = KernelChoice.open(new KernelSettings(KernelSettings.CPU, 1)).kernels();
         generator = LocalGenerator.open(file, new StageSettings(kernels, 1024, CacheType.F16));
         generator.generate(GenerationRequest.of(PROMPT, 3, Sampling.GREEDY), ALONE::add);
-        try (var reading = new PrefillReader(List.of(SharedStage.alone(generator.onlyStage())))) {
+        try (var reading = new RemotePrefiller(List.of(SharedStage.alone(generator.onlyStage())))) {
             reading.read(
                     Arrays.copyOf(PROMPT, PROMPT.length - 1),
                     CacheType.F16,

@@ -134,7 +134,7 @@ final class SimAnswer {
         door.tell("asks for " + name + ": " + prompt.size() + " + " + expected.size() + " tokens, " + audience + " "
                 + features + (images.isEmpty() ? "" : ", an image"));
         discover();
-        if (cluster.models.machines.get(door) instanceof SimResidency machine) {
+        if (cluster.models.machines.get(door) instanceof SimModelLifecycle machine) {
             release = machine.route(first -> owner.accept(new Input.Begin<>(first)));
         } else {
             owner.accept(new Input.Begin<>(null));

@@ -28,10 +28,10 @@ import shoal.core.member.ControlPlane;
 import shoal.core.placement.LayerWork;
 import shoal.core.placement.PlacementReconciler;
 import shoal.core.scheduling.Scheduler;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
-import shoal.core.placement.Way;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.CoordinatorInput;
@@ -113,9 +113,9 @@ final class SimCoordinator extends SimSurroundings {
 
     void start(boolean leads) {
         feed(new CoordinatorInput.Placement(
-                new UpkeepInput.Found(model.parts, List.of(new LayerRange(0, model.sizes.layers() - 1)))));
+                new PlacementInput.Found(model.parts, List.of(new LayerRange(0, model.sizes.layers() - 1)))));
         nodes.start();
-        feed(new CoordinatorInput.Election(new Succession.Input.Begin(leads)));
+        feed(new CoordinatorInput.Election(new LeaderElection.Input.Begin(leads)));
     }
 
     void stop() {
@@ -174,7 +174,7 @@ final class SimCoordinator extends SimSurroundings {
         }
         boolean changesItsReport =
                 !(effect instanceof EngineEffect) || effect instanceof EngineEffect.Tell(long _, RequestEvent.End _);
-        if (changesItsReport && cluster.models.machines.get(host) instanceof SimResidency machine) {
+        if (changesItsReport && cluster.models.machines.get(host) instanceof SimModelLifecycle machine) {
             host.process().after(0, () -> machine.tellOf(this));
         }
         switch (effect) {
@@ -193,7 +193,7 @@ final class SimCoordinator extends SimSurroundings {
             case EngineEffect.CloseStage(NodeId id, Command.ExecuteTask task) ->
                 stream(cluster.host(id))
                         .send(far -> model.node(cluster.host(id)).execute(task, far));
-            case EngineEffect.Draft(long engine, SchedulerEffect.Guess wish, int _, var _, var _) -> {
+            case EngineEffect.Draft(long engine, SchedulerEffect.Draft wish, int _, var _, var _) -> {
                 List<Proposal> drafts = cluster.draft(wish.tokens(), wish.most()).stream()
                         .map(token -> new Proposal(token, Proposal.Source.MODEL))
                         .toList();
@@ -204,20 +204,20 @@ final class SimCoordinator extends SimSurroundings {
                                         engine, new SchedulerInput.Proposed(wish.session(), wish.line(), drafts))));
             }
             case EngineEffect.Doubt(List<NodeId> suspects, String why) ->
-                suspects.forEach(node -> feed(new CoordinatorInput.Placement(new UpkeepInput.Doubted(node, why))));
-            case EngineEffect.Slow(NodeId node) -> feed(new CoordinatorInput.Placement(new UpkeepInput.Slow(node)));
+                suspects.forEach(node -> feed(new CoordinatorInput.Placement(new PlacementInput.Doubted(node, why))));
+            case EngineEffect.Slow(NodeId node) -> feed(new CoordinatorInput.Placement(new PlacementInput.Slow(node)));
             case EngineEffect.Replicate(NodeId follower, Frame frame) ->
                 journals.replicate(cluster.host(follower), frame);
             case EngineEffect.DropFollower(NodeId follower) -> journals.giveUpOn(cluster.host(follower));
             case EngineEffect.Note(boolean _, String text) -> tell("notes: " + text);
             case EngineEffect other -> calls.carryOut(other);
-            case CoordinatorEffect.Placement(UpkeepEffect wish) -> nodes.carryOut(wish);
+            case CoordinatorEffect.Placement(PlacementEffect wish) -> nodes.carryOut(wish);
             case CoordinatorEffect.Look() -> journals.look();
             case CoordinatorEffect.Follow(NodeId leader) -> journals.follow(cluster.host(leader));
             case CoordinatorEffect.Acknowledge(NodeId leader) -> journals.acknowledge(cluster.host(leader));
             case CoordinatorEffect.Unfollow(NodeId leader) -> journals.unfollow(cluster.host(leader));
             case CoordinatorEffect.Leads leads -> cluster.leads(this, leads.term());
-            case CoordinatorEffect.Ready(UpkeepEffect.Use use) -> tell("serves with " + use.way());
+            case CoordinatorEffect.Ready(PlacementEffect.Use use) -> tell("serves with " + use.way());
             case CoordinatorEffect.SteppedDown() -> {
                 journals.steppedDown();
                 cluster.steppedDown(this, host);
@@ -299,7 +299,7 @@ final class SimCoordinator extends SimSurroundings {
     }
 
     @Override
-    public @Nullable Pipeline pipeline(Way route) {
+    public @Nullable Pipeline pipeline(PipelineRoute route) {
         return route.nodes().stream().allMatch(nodes::knows) ? pipeline(route, id -> cluster.host(id).contact) : null;
     }
 

@@ -22,7 +22,7 @@ import shoal.core.models.ModelEntry;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.Pulls;
-import shoal.core.models.Survey;
+import shoal.core.models.DiskSurvey;
 import shoal.core.swarm.Bitfield;
 import shoal.codec.wire.ModelPreset;
 
@@ -41,7 +41,7 @@ final class SimDisk {
 
     final Stored stored;
 
-    private final SimResidency machine;
+    private final SimModelLifecycle machine;
     private final SimModels models;
     private final SimProcess process;
     private final Pulls pulls;
@@ -50,7 +50,7 @@ final class SimDisk {
     private final Map<Long, Pulls.Input.Begin> runs = new HashMap<>();
     private final Set<Long> cancelled = new HashSet<>();
 
-    SimDisk(SimResidency machine, SimModels models, Stored stored) {
+    SimDisk(SimModelLifecycle machine, SimModels models, Stored stored) {
         this.machine = machine;
         this.models = models;
         this.stored = stored;
@@ -149,7 +149,7 @@ final class SimDisk {
     }
 
     /** Asks each member for its report, as the product does, and goes on without those that are silent. */
-    private void survey(Consumer<Survey> then) {
+    private void survey(Consumer<DiskSurvey> then) {
         var replies = new HashMap<NodeId, DiskReport>();
         List<SimHost> others =
                 models.takingPart().filter(host -> host != machine.host).toList();
@@ -159,7 +159,7 @@ final class SimDisk {
         for (SimHost other : others) {
             SimStreams.End stream = machine.host.cluster.streams.open(machine.host, other, models.random);
             stream.send(far -> {
-                if (models.machines.get(other) instanceof SimResidency asked) {
+                if (models.machines.get(other) instanceof SimModelLifecycle asked) {
                     DiskReport report = asked.disk.report();
                     far.send(_ -> {
                         stream.close();

@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntConsumer;
 import java.util.stream.Stream;
-import shoal.core.failover.Succession;
+import shoal.core.failover.LeaderElection;
 import shoal.core.serving.CoordinatorInput;
 
 /** Does a {@link Scenario}'s faults to the machines, and undoes them. */
@@ -128,7 +128,7 @@ final class SimFaults {
                                         .forEach(model -> model.at(
                                                 host,
                                                 woken -> woken.feed(
-                                                        new CoordinatorInput.Election(new Succession.Input.Woke())))));
+                                                        new CoordinatorInput.Election(new LeaderElection.Input.Woke())))));
             }
         };
     }

@@ -9,7 +9,7 @@ import shoal.core.models.DiskReport;
 import shoal.core.models.ModelFiles;
 import shoal.core.models.ModelList;
 import shoal.core.models.Supply;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.swarm.Bitfield;
 
 /** A fault of the small model's file. Its loads then look for a source without an end, as real ones do, and only the disks' reports tell why. */
@@ -47,7 +47,7 @@ final class SimFiles {
         return new DiskReport.Held(FILES.root(), pieces, pieces.count(), 0, 0, 0, "");
     }
 
-    Supply supply(SwarmPicture swarm) {
+    Supply supply(ClusterState swarm) {
         return swarm.survey(ModelList.EMPTY).supply(FILES, Bitfield.none(1), () -> "");
     }
 }

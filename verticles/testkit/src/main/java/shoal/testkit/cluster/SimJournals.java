@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import shoal.core.failover.Liveness;
-import shoal.core.failover.Succession;
+import shoal.core.failover.LeaderElection;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.EngineInput;
 import shoal.testkit.cluster.SimStreams.End;
@@ -37,7 +37,7 @@ final class SimJournals implements SimHeartbeat.Listener {
                 End stream = model.open(host, other).onClose(() -> {
                     asked.remove(other);
                     if (other.id.equals(coordinator.state.succession().leader())) {
-                        elect(new Succession.Input.Broken());
+                        elect(new LeaderElection.Input.Broken());
                     }
                 });
                 asked.put(other, stream);
@@ -69,7 +69,7 @@ final class SimJournals implements SimHeartbeat.Listener {
     private void refuse(SimHost follower, End stream) {
         stream.send(_ -> model.at(follower, there -> {
             there.journals.unfollow(host);
-            there.journals.elect(new Succession.Input.StandsBy(host.id));
+            there.journals.elect(new LeaderElection.Input.StandsBy(host.id));
         }));
         stream.close();
     }
@@ -151,13 +151,13 @@ final class SimJournals implements SimHeartbeat.Listener {
         followers.values().forEach(End::close);
     }
 
-    private void elect(Succession.Input news) {
+    private void elect(LeaderElection.Input news) {
         coordinator.feed(new CoordinatorInput.Election(news));
     }
 
     @Override
     public void lost(SimHost other, boolean ended, String why) {
-        elect(ended ? new Succession.Input.Ended(other.id) : new Succession.Input.Lost(other.id));
+        elect(ended ? new LeaderElection.Input.Ended(other.id) : new LeaderElection.Input.Lost(other.id));
     }
 
     @Override

@@ -93,7 +93,7 @@ final class SimModel {
     /** In a small swarm, these are all that may coordinate. */
     List<SimHost> coordinatorsKnownTo(SimHost host) {
         Set<NodeId> running =
-                cluster.scenario.isOffice() && cluster.models.machines.get(host) instanceof SimResidency machine
+                cluster.scenario.isOffice() && cluster.models.machines.get(host) instanceof SimModelLifecycle machine
                         ? machine.coordinatorsOf(this)
                         : null;
         return cluster.hosts.stream()

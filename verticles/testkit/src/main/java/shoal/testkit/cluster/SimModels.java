@@ -45,7 +45,7 @@ final class SimModels {
     final RandomGenerator random;
     final SimFiles files = new SimFiles();
     final List<Loadable> all;
-    final Map<SimHost, SimResidency> machines = new LinkedHashMap<>();
+    final Map<SimHost, SimModelLifecycle> machines = new LinkedHashMap<>();
 
     final Map<String, SimModel> further = new LinkedHashMap<>();
 
@@ -105,7 +105,7 @@ final class SimModels {
 
     void start(SimHost host) {
         if ((isOn || cluster.scenario.isOffice()) && !host.spec.isRole()) {
-            var machine = new SimResidency(this, host, disks.computeIfAbsent(host, _ -> new SimDisk.Stored()));
+            var machine = new SimModelLifecycle(this, host, disks.computeIfAbsent(host, _ -> new SimDisk.Stored()));
             machines.put(host, machine);
             machine.start();
         }
@@ -126,13 +126,13 @@ final class SimModels {
         return nanos >= calmFromNanos;
     }
 
-    Stream<SimResidency> living() {
+    Stream<SimModelLifecycle> living() {
         return machines.values().stream()
                 .filter(machine -> !machine.host.process().isDead());
     }
 
-    private SimResidency any() {
-        List<SimResidency> living = living().toList();
+    private SimModelLifecycle any() {
+        List<SimModelLifecycle> living = living().toList();
         return living.get(random.nextInt(living.size()));
     }
 
@@ -159,11 +159,11 @@ final class SimModels {
             return;
         }
         await(
-                () -> isCalm() && living().noneMatch(SimResidency::hasRequests),
+                () -> isCalm() && living().noneMatch(SimModelLifecycle::hasRequests),
                 "the requests of the bad minute are not over");
 
         living().forEach(machine -> machine.confirm(() -> {}));
-        await(() -> living().allMatch(SimResidency::seesTruly), "a cluster state stays wrong");
+        await(() -> living().allMatch(SimModelLifecycle::seesTruly), "a cluster state stays wrong");
         await(this::disksAreInOrder, "the lists and disks do not settle");
         acquisitions = 0;
         any().disk.pull("wanted");
@@ -187,10 +187,10 @@ final class SimModels {
             await(() -> served == 3, "a model starves beside a busy one");
             askAsCrowd();
         }
-        await(() -> living().noneMatch(SimResidency::hasRequests), "the last requests do not end");
+        await(() -> living().noneMatch(SimModelLifecycle::hasRequests), "the last requests do not end");
         Violation.unless(any().has(SMALL), "the small model was evicted");
         any().unload(SMALL);
-        await(() -> living().allMatch(SimResidency::isEmpty), "models are left after their keep-alives");
+        await(() -> living().allMatch(SimModelLifecycle::isEmpty), "models are left after their keep-alives");
         askInVain();
     }
 
@@ -198,7 +198,7 @@ final class SimModels {
     private void askAsCrowd() {
         int clients = Math.min(cluster.crowd.size(), SimCrowd.PATIENT);
         if (clients > 0) {
-            SimResidency door = any();
+            SimModelLifecycle door = any();
             var over = new BitSet();
             for (int client = 0; client < clients; client++) {
                 int number = client;
@@ -209,7 +209,7 @@ final class SimModels {
     }
 
     private void askInVain() {
-        SimResidency asker = any();
+        SimModelLifecycle asker = any();
         SimHost keeper = any().host;
         SimFiles.Fault fault = keeper != asker.host && cluster.faults.canSpare(keeper)
                 ? SimFiles.Fault.ONLY_COPY_OFF
@@ -236,7 +236,7 @@ final class SimModels {
         }
     }
 
-    private void askUntil(SimResidency machine, String file, BooleanSupplier enough) {
+    private void askUntil(SimModelLifecycle machine, String file, BooleanSupplier enough) {
         if (!enough.getAsBoolean()) {
             machine.ask(file, file.equals(SMALL) ? Demand.FOREVER : 1_000, () -> askUntil(machine, file, enough));
         }

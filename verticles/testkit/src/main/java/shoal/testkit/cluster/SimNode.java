@@ -35,8 +35,8 @@ import shoal.codec.expert.ExpertCounts;
 import shoal.core.placement.Member;
 import shoal.core.placement.MemoryAccount;
 import shoal.core.scheduling.Scheduler;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
 import shoal.core.prefix.PageHashes;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
@@ -125,7 +125,7 @@ final class SimNode {
         return new Member(host.id, model.memoryBytes(host), null, loaded, onDisk, "");
     }
 
-    void load(UpkeepEffect.Load wish, Consumer<Command.ShardProgress> progress, Consumer<UpkeepInput> reply) {
+    void load(PlacementEffect.Load wish, Consumer<Command.ShardProgress> progress, Consumer<PlacementInput> reply) {
         LayerRange layers = wish.layers();
         if (cluster.models.files.isFaulty(model.file)) {
             return;
@@ -136,16 +136,16 @@ final class SimNode {
         int unloadsBefore = unloads.getOrDefault(layers, 0);
         Runnable open = () -> {
             if (unloads.getOrDefault(layers, 0) != unloadsBefore) {
-                reply.accept(new UpkeepInput.NotLoaded(ticket, "it was cancelled", ErrorCode.CANCELLED));
+                reply.accept(new PlacementInput.NotLoaded(ticket, "it was cancelled", ErrorCode.CANCELLED));
             } else if (!isStored && host.fullDisks > 0) {
-                reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s disk is full", ErrorCode.INTERNAL));
+                reply.accept(new PlacementInput.NotLoaded(ticket, host + "'s disk is full", ErrorCode.INTERNAL));
             } else if (!loaded.contains(layers)
                     && account(layers).longestContext(ContextLengths.LEAST) < ContextLengths.LEAST) {
-                reply.accept(new UpkeepInput.NotLoaded(ticket, host + "'s memory is full", ErrorCode.MEMORY));
+                reply.accept(new PlacementInput.NotLoaded(ticket, host + "'s memory is full", ErrorCode.MEMORY));
             } else {
                 loaded.add(layers);
                 model.stored(host).set(layers.first(), layers.last() + 1);
-                reply.accept(new UpkeepInput.Loaded(ticket));
+                reply.accept(new PlacementInput.Loaded(ticket));
             }
         };
         long size = sizes.stage(layers).weightsBytes();
@@ -163,7 +163,7 @@ final class SimNode {
                         if (isWhole) {
                             open.run();
                         } else {
-                            reply.accept(new UpkeepInput.NotLoaded(ticket, "it was cancelled", ErrorCode.CANCELLED));
+                            reply.accept(new PlacementInput.NotLoaded(ticket, "it was cancelled", ErrorCode.CANCELLED));
                         }
                     });
         } else if (host.number == 0 || !isStored) {

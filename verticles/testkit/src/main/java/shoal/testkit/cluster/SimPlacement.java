@@ -22,10 +22,10 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Command;
 import shoal.core.failover.Liveness;
 import shoal.core.placement.Member;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
-import shoal.core.lifecycle.ResidencyEffect;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
+import shoal.core.lifecycle.LifecycleEffect;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.EngineInput;
 import shoal.codec.wire.ErrorCode;
@@ -77,12 +77,12 @@ final class SimPlacement implements SimHeartbeat.Listener {
     }
 
     /** As the coordinator's verticle does, it looks at what other models have left. */
-    void steer(ResidencyEffect.Steer order) {
+    void steer(LifecycleEffect.Steer order) {
         discover();
         if (coordinator.state.engine() == null) {
-            feed(new UpkeepInput.Room(order.lean(), false));
+            feed(new PlacementInput.Room(order.lean(), false));
         } else {
-            refresh(() -> feed(new UpkeepInput.Room(order.lean(), false)));
+            refresh(() -> feed(new PlacementInput.Room(order.lean(), false)));
         }
     }
 
@@ -129,7 +129,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
                             .whileIdle(coordinator.state.idleBounds())
                             .watchClosely(close.contains(node.id));
                     if (!isLost(node)) {
-                        feed(new UpkeepInput.Came(member));
+                        feed(new PlacementInput.Came(member));
                     }
                 }
             });
@@ -165,7 +165,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
     /** A standby learns in this way where the spares are. */
     private void describe(SimHost node, @Nullable Member member) {
         if (member != null && known.replace(node, member) != null) {
-            feed(new UpkeepInput.Described(member));
+            feed(new PlacementInput.Described(member));
         }
     }
 
@@ -186,10 +186,10 @@ final class SimPlacement implements SimHeartbeat.Listener {
             LivenessFrame.Lease lease = asked.leases.answer(host.id, ask, node.process().nowNanos());
             return () -> {
                 if (!leavesAlone(node) && !isLost(node)) {
-                    coordinator.feed(new CoordinatorInput.Election(new Succession.Input.Reported(node.id, lease)));
+                    coordinator.feed(new CoordinatorInput.Election(new LeaderElection.Input.Reported(node.id, lease)));
                 }
                 if (newest.compareTo(coordinator.state.reconciler().epoch()) > 0) {
-                    feed(new UpkeepInput.HeardOf(newest));
+                    feed(new PlacementInput.HeardOf(newest));
                 }
             };
         };
@@ -197,7 +197,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
 
     @Override
     public void lost(SimHost node, boolean ended, String why) {
-        feed(new UpkeepInput.Went(node.id, why));
+        feed(new PlacementInput.Went(node.id, why));
         known.remove(node);
         List<Runnable> given = pending.keySet().stream()
                 .filter(each -> pending.get(each) == node)
@@ -211,37 +211,37 @@ final class SimPlacement implements SimHeartbeat.Listener {
         meet(node);
     }
 
-    private void feed(UpkeepInput input) {
+    private void feed(PlacementInput input) {
         coordinator.feed(new CoordinatorInput.Placement(input));
     }
 
-    void carryOut(UpkeepEffect effect) {
+    void carryOut(PlacementEffect effect) {
         switch (effect) {
-            case UpkeepEffect.Discover() -> discover();
-            case UpkeepEffect.Plan wish -> plan(planner -> planner.plan(wish));
-            case UpkeepEffect.Improve wish -> plan(planner -> planner.improve(wish, coordinator.state));
-            case UpkeepEffect.Load load ->
+            case PlacementEffect.Discover() -> discover();
+            case PlacementEffect.Plan wish -> plan(planner -> planner.plan(wish));
+            case PlacementEffect.Improve wish -> plan(planner -> planner.improve(wish, coordinator.state));
+            case PlacementEffect.Load load ->
                 transfer(
                         load.ticket(),
                         cluster.host(load.node()),
                         (node, reply) -> node.load(load, progress -> tell(node.host, progress), reply));
-            case UpkeepEffect.Unload(long ticket, NodeId id, LayerRange layers) ->
+            case PlacementEffect.Unload(long ticket, NodeId id, LayerRange layers) ->
                 transfer(ticket, cluster.host(id), (node, reply) -> {
                     node.unload(layers);
-                    reply.accept(new UpkeepInput.Loaded(ticket));
+                    reply.accept(new PlacementInput.Loaded(ticket));
                 });
-            case UpkeepEffect.StandBy(var spares) ->
+            case PlacementEffect.StandBy(var spares) ->
                 coordinator.feed(new EngineInput.Spares(spares.stream()
                         .<@Nullable Contact>map(id -> id == null ? null : cluster.host(id).contact)
                         .toList()));
-            case UpkeepEffect.Watch(Set<NodeId> nodes) -> {
+            case PlacementEffect.Watch(Set<NodeId> nodes) -> {
                 close = nodes;
                 List.copyOf(watched.entrySet())
                         .forEach(each -> each.getValue()
                                 .whileIdle(coordinator.state.idleBounds())
                                 .watchClosely(nodes.contains(each.getKey().id)));
             }
-            case UpkeepEffect.Note(boolean _, String text) -> coordinator.tell("notes: " + text);
+            case PlacementEffect.Note(boolean _, String text) -> coordinator.tell("notes: " + text);
             default -> {} // They change only speeds and messages.
         }
     }
@@ -257,7 +257,7 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 });
     }
 
-    private void plan(Function<SimPlanner, UpkeepInput> planning) {
+    private void plan(Function<SimPlanner, PlacementInput> planning) {
         refresh(() -> {
             List<Member> working = known.values().stream()
                     .filter(node -> !isLost(cluster.host(node.id()))
@@ -267,8 +267,8 @@ final class SimPlacement implements SimHeartbeat.Listener {
         });
     }
 
-    private void transfer(long ticket, SimHost node, BiConsumer<SimNode, Consumer<UpkeepInput>> work) {
-        this.<UpkeepInput>ask(
+    private void transfer(long ticket, SimHost node, BiConsumer<SimNode, Consumer<PlacementInput>> work) {
+        this.<PlacementInput>ask(
                 node,
                 reply -> work.accept(model.node(node), result -> {
                     reply.accept(result);
@@ -276,13 +276,13 @@ final class SimPlacement implements SimHeartbeat.Listener {
                 }),
                 result -> feed(
                         result == null
-                                ? new UpkeepInput.NotLoaded(ticket, node + " has not answered", ErrorCode.LOST)
+                                ? new PlacementInput.NotLoaded(ticket, node + " has not answered", ErrorCode.LOST)
                                 : result));
     }
 
     /** Runs at the node. */
     private void tell(SimHost node, Command.ShardProgress progress) {
-        model.tell(node, host, there -> there.nodes.feed(new UpkeepInput.Fetching(node.id, progress)));
+        model.tell(node, host, there -> there.nodes.feed(new PlacementInput.Fetching(node.id, progress)));
     }
 
     /** Runs at the node, which tells all coordinators what it has loaded. */

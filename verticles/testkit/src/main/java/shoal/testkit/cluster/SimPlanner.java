@@ -12,7 +12,7 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.expert.ExpertRegistry;
 import shoal.codec.gguf.LayerWeights;
-import shoal.core.placement.Fitting;
+import shoal.core.placement.ContextFitting;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.Member;
 import shoal.core.placement.ModelParts;
@@ -20,8 +20,8 @@ import shoal.core.placement.PlacementPlanner;
 import shoal.core.placement.PlacementPolicy;
 import shoal.core.placement.PlacementPolicy.Occasion;
 import shoal.core.placement.Situation;
-import shoal.core.placement.UpkeepEffect;
-import shoal.core.placement.UpkeepInput;
+import shoal.core.placement.PlacementEffect;
+import shoal.core.placement.PlacementInput;
 import shoal.core.serving.Coordinator;
 
 /** Answers a coordinator's wishes for a plan with the real {@link PlacementPolicy} and the real account of memory, for nodes on one network. */
@@ -40,7 +40,7 @@ final class SimPlanner {
         parts = model.parts;
     }
 
-    UpkeepInput plan(UpkeepEffect.Plan wish) {
+    PlacementInput plan(PlacementEffect.Plan wish) {
         String refusal = "";
         for (NodeId without : Arrays.asList(wish.suspect(), null)) {
             try {
@@ -50,12 +50,12 @@ final class SimPlanner {
                 refusal = String.valueOf(tooFew.getMessage());
             }
         }
-        return new UpkeepInput.NotPlanned(wish.ticket(), refusal, true);
+        return new PlacementInput.NotPlanned(wish.ticket(), refusal, true);
     }
 
-    UpkeepInput improve(UpkeepEffect.Improve wish, Coordinator state) {
+    PlacementInput improve(PlacementEffect.Improve wish, Coordinator state) {
         if (!nodes.stream().map(Member::id).toList().containsAll(wish.way().nodes())) {
-            return new UpkeepInput.NotPlanned(wish.ticket(), "a node of the pipeline has not answered", false);
+            return new PlacementInput.NotPlanned(wish.ticket(), "a node of the pipeline has not answered", false);
         }
         try {
             PlacementPolicy.Move move =
@@ -63,7 +63,7 @@ final class SimPlanner {
             state.reconciler().propose(wish.ticket(), move.layout());
             return move.planned(wish.ticket(), searchNanos());
         } catch (PlacementPlanner.NoPlacementException crowdedOut) {
-            return new UpkeepInput.NotPlanned(wish.ticket(), String.valueOf(crowdedOut.getMessage()), true);
+            return new PlacementInput.NotPlanned(wish.ticket(), String.valueOf(crowdedOut.getMessage()), true);
         }
     }
 
@@ -149,8 +149,8 @@ final class SimPlanner {
                 parts.privacyOf(ranges));
     }
 
-    private UpkeepInput planned(long ticket, PlacementPolicy policy, Fitting.Fit fit) {
+    private PlacementInput planned(long ticket, PlacementPolicy policy, ContextFitting.Fit fit) {
         PlacementPolicy.Stages stages = policy.stages(fit);
-        return new UpkeepInput.Planned(ticket, stages.cut(), stages.computing(), searchNanos(), fit.context());
+        return new PlacementInput.Planned(ticket, stages.cut(), stages.computing(), searchNanos(), fit.context());
     }
 }

@@ -3,7 +3,7 @@ package shoal.testkit.cluster;
 import java.util.ArrayDeque;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.testkit.sim.Simulation;
 
 /** One run of Shoal on a machine. While it is frozen, its timers and messages wait. While it sleeps, its monotonic clock stands too. */
@@ -76,12 +76,12 @@ final class SimProcess {
     }
 
     /** Returns the way to feed the machine. As on an event loop, inputs that its own effects cause wait for their turn. */
-    <I, O> Consumer<I> drive(Machine<I, O> machine, I tick, Consumer<O> effects) {
+    <I, O> Consumer<I> drive(StateMachine<I, O> machine, I tick, Consumer<O> effects) {
         return drive(machine, tick, effects, () -> false);
     }
 
     /** @param hasEnded from then on the machine gets no input */
-    <I, O> Consumer<I> drive(Machine<I, O> machine, I tick, Consumer<O> effects, BooleanSupplier hasEnded) {
+    <I, O> Consumer<I> drive(StateMachine<I, O> machine, I tick, Consumer<O> effects, BooleanSupplier hasEnded) {
         return new Consumer<>() {
             private final ArrayDeque<I> waiting = new ArrayDeque<>();
             private long plannedNanos = Long.MAX_VALUE;

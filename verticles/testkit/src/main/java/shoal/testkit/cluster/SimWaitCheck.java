@@ -16,10 +16,10 @@ final class SimWaitCheck {
     private static final long HEALING_NANOS = Duration.ofSeconds(45).toNanos();
 
     private final SimModels models;
-    private final SimResidency own;
+    private final SimModelLifecycle own;
     private final Map<RequestStatus, Long> falseSinceNanos = new HashMap<>();
 
-    SimWaitCheck(SimModels models, SimResidency own) {
+    SimWaitCheck(SimModels models, SimModelLifecycle own) {
         this.models = models;
         this.own = own;
     }

@@ -3,7 +3,7 @@ package shoal.testkit.sim;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.function.Consumer;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * Feeds one machine in virtual time: inputs that arrive while effects are carried out wait, and the machine gets its tick when
@@ -11,7 +11,7 @@ import shoal.codec.base.Machine;
  */
 public final class SimMachine<I, O> {
     private final Simulation simulation;
-    private final Machine<I, O> machine;
+    private final StateMachine<I, O> machine;
     private final I tick;
     private final Consumer<? super O> effects;
     private final ArrayDeque<I> waiting = new ArrayDeque<>();
@@ -20,7 +20,7 @@ public final class SimMachine<I, O> {
     private long plannedNanos = Long.MAX_VALUE;
     private long plan;
 
-    SimMachine(Simulation simulation, Machine<I, O> machine, I tick, Consumer<? super O> effects) {
+    SimMachine(Simulation simulation, StateMachine<I, O> machine, I tick, Consumer<? super O> effects) {
         this.simulation = simulation;
         this.machine = machine;
         this.tick = tick;

@@ -7,7 +7,7 @@ import java.util.PriorityQueue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 
 /**
  * An event queue in virtual time. Events run in the order of their time, and then of their scheduling. The same seed
@@ -84,7 +84,7 @@ public final class Simulation {
     }
 
     /** Runs a machine in this simulation. It receives tick when its deadline has come. */
-    public <I, O> SimMachine<I, O> drive(Machine<I, O> machine, I tick, Consumer<? super O> effects) {
+    public <I, O> SimMachine<I, O> drive(StateMachine<I, O> machine, I tick, Consumer<? super O> effects) {
         return new SimMachine<>(this, machine, tick, effects);
     }
 

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import shoal.codec.metainfo.Pieces;
 import shoal.core.swarm.Bitfield;
 import shoal.core.swarm.Download;
-import shoal.core.swarm.FirstCopies;
+import shoal.core.swarm.SuperSeeding;
 import shoal.core.swarm.PeerKey;
 import shoal.core.swarm.RateLimit;
 import shoal.core.swarm.SourceClass;
@@ -155,7 +155,7 @@ public final class SwarmWorld {
         private final Map<Long, Asked> asked = new HashMap<>();
         private final Map<Long, Map<Long, Integer>> buffers = new HashMap<>(); // (peer, piece) to blocks
 
-        private @Nullable FirstCopies firstCopies;
+        private @Nullable SuperSeeding firstCopies;
 
         private record Asked(Node from, long firstBlock, int blockCount, int blocksPerPiece, BitSet cancelled) {
             /** Returns whether the whole request is cancelled now. */
@@ -193,7 +193,7 @@ public final class SwarmWorld {
         }
 
         public Node superSeeding() {
-            firstCopies = new FirstCopies(shape.count());
+            firstCopies = new SuperSeeding(shape.count());
             return this;
         }
 
@@ -232,9 +232,9 @@ public final class SwarmWorld {
 
         private void meet(Node other) {
             if (!gone && !other.gone) {
-                FirstCopies copies = firstCopies;
+                SuperSeeding copies = firstCopies;
                 if (copies != null) {
-                    for (FirstCopies.Range range : copies.placedWithOthers(other.key)) {
+                    for (SuperSeeding.Range range : copies.placedWithOthers(other.key)) {
                         tellPlaced(other, range.firstPiece(), range.pieceCount());
                     }
                 }
@@ -352,7 +352,7 @@ public final class SwarmWorld {
         }
 
         private void toldHas(Node from, int firstPiece, int count) {
-            FirstCopies copies = firstCopies;
+            SuperSeeding copies = firstCopies;
             if (copies != null && !gone && connected.containsKey(from.key.value())) {
                 copies.has(from.key, firstPiece, count, now);
             }
@@ -371,7 +371,7 @@ public final class SwarmWorld {
                     return;
                 }
             }
-            FirstCopies copies = firstCopies;
+            SuperSeeding copies = firstCopies;
             if (copies != null) {
                 int first = (int) (firstBlock / shape.blocksPerPiece());
                 int count = lastPiece - first + 1;

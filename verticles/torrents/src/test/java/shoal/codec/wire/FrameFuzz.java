@@ -13,7 +13,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupMessage;
 import shoal.core.prefix.PageHashes;
@@ -76,11 +76,11 @@ public final class FrameFuzz implements Fuzzed {
                                             9,
                                             layers,
                                             List.of(node, new Contact(new NodeId(Hash256.ZERO), node.endpoints())),
-                                            Deal.even(2),
+                                            RowShares.even(2),
                                             true))))
                                     .message(),
                             GroupCodec.write(new GroupMessage.Invite(
-                                            hash, layers, Deal.even(3), 2, 512, "f16", hash, hash))
+                                            hash, layers, RowShares.even(3), 2, 512, "f16", hash, hash))
                                     .message(),
                             AuditCodec.write(new AuditMessage.AskRows(1, 2, 3, 4, 5))
                                     .message(),

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.codec.base.Machine;
+import shoal.codec.base.StateMachine;
 import shoal.verticles.config.Profile;
 import shoal.verticles.identity.SwarmCertificates;
 import shoal.verticles.lan.NameResponder;
@@ -16,7 +16,7 @@ import shoal.verticles.lan.NameResponder;
  * Keeps a process's listeners, certificates and names in step with its people, its address and its settings. Whatever has changed, it takes
  * one turn through the {@link Step}s, and turns do not overlap. Without people and without {@code api.certFile} it reads and opens nothing.
  */
-final class EntrancePlanner implements Machine<EntranceInput, EntranceEffect> {
+final class EntrancePlanner implements StateMachine<EntranceInput, EntranceEffect> {
     /** Between the turns that nothing calls for. They renew certificates, and try again what has failed. */
     static final Duration REST = Duration.ofSeconds(30);
 

@@ -12,7 +12,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
 import shoal.core.people.People;
 import shoal.core.people.Secrets;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.http.OriginPolicy;
@@ -103,7 +103,7 @@ record EntranceRoutes(
                 .map(host -> (http.isSSL() ? "https://" : "http://") + host);
         Future<Predicate<NodeId>> living = now.others().isEmpty()
                 ? Future.succeededFuture(_ -> true)
-                : bus.clusterState(false).map(swarm -> id -> swarm.presence(id) != SwarmPicture.Presence.OFF);
+                : bus.clusterState(false).map(swarm -> id -> swarm.presence(id) != ClusterState.Presence.OFF);
         living.onFailure(request::fail).onSuccess(isOn -> {
             ObjectNode json = JsonResponses.object();
             Stream.concat(asked, now.origins(http.isSSL(), isOn)).distinct().forEach(json.putArray("origins")::add);

@@ -14,10 +14,10 @@ import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.SharedWeights;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.serving.Users;
 import shoal.codec.wire.ModelPreset;
 import shoal.codec.wire.TraceContext;
@@ -159,7 +159,7 @@ public final class GenerationService {
                         ? Future.succeededFuture()
                         : models.clusterView()
                                 .of(request, false)
-                                .map(SwarmPicture::alone)
+                                .map(ClusterState::alone)
                                 .map(swarm -> swarm.cards().isEmpty() ? swarm.health() : swarm.overview(""))
                                 .compose(state -> {
                                     if (!state.ready() && !streams.has(id, user)) {
@@ -185,7 +185,7 @@ public final class GenerationService {
     private Future<Boolean> adopt(String id, String user, Function<JsonNode, ResponseOptions> forms) {
         return models.clusterView().whole(false).compose(swarm -> {
             Future<Boolean> adopted = Future.succeededFuture(false);
-            for (CoordinatorCard own : swarm.alone().cards()) {
+            for (CoordinatorStatus own : swarm.alone().cards()) {
                 if (own.duty().takesRequests() && models.here().of(own.file()) instanceof CommandBus bus) {
                     adopted = adopted.compose(done -> done
                             ? Future.succeededFuture(true)
@@ -201,7 +201,7 @@ public final class GenerationService {
     }
 
     private Future<?> goOn(
-            SwarmPicture swarm,
+            ClusterState swarm,
             String served,
             String id,
             JournalFrame.JournalBegun begun,

@@ -59,11 +59,11 @@ record StandbyTransport(PeerNetwork peers, String cluster, ClusterStateView clus
     Future<AnswerReplicationReply> send(
             NodeId machine, String path, String user, AnswerReplicationRequest message, Future<Void> givenUp) {
         byte[] body = message.toBytes();
-        if (body.length > ProxyFrame.DoorAsk.MAX_BODY_BYTES) {
+        if (body.length > ProxyFrame.ProxiedAsk.MAX_BODY_BYTES) {
             return Future.failedFuture("it is too large");
         }
-        var ask = new ProxyFrame.DoorAsk("POST", KeptAnswerRoutes.PATH + path, "", user, ByteBuffer.wrap(body));
-        return CoordinatorHttpClient.ask(peers, machine, ask, givenUp, ProxyFrame.DoorAsk.MAX_BODY_BYTES)
+        var ask = new ProxyFrame.ProxiedAsk("POST", KeptAnswerRoutes.PATH + path, "", user, ByteBuffer.wrap(body));
+        return CoordinatorHttpClient.ask(peers, machine, ask, givenUp, ProxyFrame.ProxiedAsk.MAX_BODY_BYTES)
                 .map(AnswerReplicationJson::read);
     }
 

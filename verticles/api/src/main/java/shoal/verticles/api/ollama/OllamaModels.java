@@ -9,10 +9,10 @@ import java.util.StringJoiner;
 import java.util.stream.Stream;
 import shoal.codec.base.ModelName;
 import shoal.core.models.ModelFacts;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.ModelState;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.api.http.JsonResponses;
 import shoal.verticles.api.routing.ClusterStateView;
 import shoal.verticles.hub.ModelfileCodec;
@@ -30,11 +30,11 @@ record OllamaModels(ClusterStateView clusterView) {
     /** Continue takes this word in a template as the sign of fill-in-the-middle. As a comment, it changes no prompt. */
     private static final String FILLS_GAPS = "{# fills in the middle: .Suffix #}";
 
-    ObjectNode tags(SwarmPicture swarm) {
+    ObjectNode tags(ClusterState swarm) {
         return listing(swarm.models().stream().map(this::entry));
     }
 
-    ObjectNode running(SwarmPicture swarm) {
+    ObjectNode running(ClusterState swarm) {
         var expiries = new HashMap<String, String>();
         for (ModelState load : swarm.loads()) {
             if (load.phase() == ModelState.Phase.LOADED || load.phase() == ModelState.Phase.LEAVING) {
@@ -57,7 +57,7 @@ record OllamaModels(ClusterStateView clusterView) {
                         .put(
                                 "size_vram",
                                 swarm.cardsOf(swarm.loadedAs(card.file()))
-                                        .mapToLong(CoordinatorCard::gpuBytes)
+                                        .mapToLong(CoordinatorStatus::gpuBytes)
                                         .max()
                                         .orElse(0))
                         .put("context_length", card.facts().contextLength())));

@@ -17,7 +17,7 @@ import shoal.codec.command.Command;
 import shoal.codec.command.Envelope;
 import shoal.codec.command.EnvelopeCodec;
 import shoal.core.lifecycle.ModelCard;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.Role;
 import shoal.verticles.api.http.ApiMetrics;
 import shoal.verticles.api.routing.LocalJobSubmitter;
@@ -88,7 +88,7 @@ public final class SwarmFeed {
         });
     }
 
-    private static boolean isServedElsewhere(SwarmPicture swarm, String file) {
+    private static boolean isServedElsewhere(ClusterState swarm, String file) {
         return swarm.model(file).accepting() && !swarm.alone().model(file).accepting();
     }
 
@@ -125,7 +125,7 @@ public final class SwarmFeed {
         models.clusterView()
                 .whole(false)
                 .compose(swarm -> {
-                    SwarmPicture.Overview shown = swarm.overview(model);
+                    ClusterState.Overview shown = swarm.overview(model);
                     if (isServedElsewhere(swarm, shown.file())) {
                         // The viewers come again, and are forwarded.
                         all.stream().filter(viewer -> !viewer.closed()).forEach(HttpServerResponse::end);
@@ -141,7 +141,7 @@ public final class SwarmFeed {
                 .onComplete(_ -> vertx.setTimer(INTERVAL_MILLIS, _ -> look(model, all, image)));
     }
 
-    private Future<String> event(SwarmEvents image, SwarmPicture swarm, SwarmPicture.Overview shown) {
+    private Future<String> event(SwarmEvents image, ClusterState swarm, ClusterState.Overview shown) {
         List<ModelCard> cards = swarm.running();
         if (swarm.alone().cardsOf(shown.file()).findAny().isEmpty()
                 || !(own.orSearching(shown.file()) instanceof CommandBus coordinator)) {

@@ -16,7 +16,7 @@ import shoal.core.people.People;
 import shoal.core.people.Person;
 import shoal.core.lifecycle.ModelState;
 import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.order.RequestList;
 
 /** Describes this machine's requests at one moment, in the names that people know. Give it the oldest first. */
@@ -34,7 +34,7 @@ final class RequestListBuilder {
     private final Set<List<String>> embedders = new HashSet<>();
     private final long nowNanos = System.nanoTime();
 
-    RequestListBuilder(SwarmPicture swarm, Map<String, RequestStatus> waits, People people) {
+    RequestListBuilder(ClusterState swarm, Map<String, RequestStatus> waits, People people) {
         this.waits = waits;
         this.people = people;
         self = swarm.self();

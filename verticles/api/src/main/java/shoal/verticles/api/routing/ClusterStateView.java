@@ -26,7 +26,7 @@ import shoal.core.lifecycle.ModelState;
 import shoal.core.lifecycle.RequestStatus;
 import shoal.core.lifecycle.Routing;
 import shoal.core.lifecycle.SharedWeights;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.ApiException;
@@ -50,7 +50,7 @@ public final class ClusterStateView {
     private final boolean hasRoster;
     private Inventory inventory = Inventory.NONE;
     private Map<String, RequestStatus> waits = Map.of();
-    private final SingleFlight<SwarmPicture> unconfirmed;
+    private final SingleFlight<ClusterState> unconfirmed;
 
     /** @param hasRoster false for a role, which knows other coordinators only by polling them */
     public ClusterStateView(CommandBus bus, CoordinatorProxyServer door, boolean hasRoster) {
@@ -62,7 +62,7 @@ public final class ClusterStateView {
     }
 
     /** As {@link SharedWeights#servedAs}. The machine that has handed a request on may have chosen the model's own file. */
-    String servedAs(SwarmPicture swarm, String file, boolean isForwarded) {
+    String servedAs(ClusterState swarm, String file, boolean isForwarded) {
         if (isForwarded) {
             return swarm.cardsOf(file).findAny().isPresent() ? file : swarm.loadedAs(file);
         }
@@ -97,7 +97,7 @@ public final class ClusterStateView {
     }
 
     /** The listed models that a load answers for. */
-    public List<SwarmModel> namesOf(SwarmPicture swarm, ModelState load) {
+    public List<SwarmModel> namesOf(ClusterState swarm, ModelState load) {
         return swarm.inventory().models().stream()
                 .filter(model -> model.servedFile().equals(load.file())
                         || swarm.loadedAs(model.servedFile()).equals(load.file())
@@ -116,13 +116,13 @@ public final class ClusterStateView {
                         stored(model.file()).map(SwarmModel::projector).orElse(null));
     }
 
-    public Future<SwarmPicture> whole(boolean confirmed) {
+    public Future<ClusterState> whole(boolean confirmed) {
         return (confirmed ? bus.clusterState(true) : unconfirmed.ask())
                 .onSuccess(swarm -> inventory = swarm.inventory());
     }
 
     /** For the models' requests and keep-alives, which a member of a large swarm learns only by asking its controllers. */
-    public Future<SwarmPicture> withUses(SwarmPicture swarm) {
+    public Future<ClusterState> withUses(ClusterState swarm) {
         return isLarge() ? whole(true) : Future.succeededFuture(swarm);
     }
 
@@ -132,21 +132,21 @@ public final class ClusterStateView {
     }
 
     /** A request that another machine has handed on sees this machine's coordinators alone. */
-    public Future<SwarmPicture> of(RoutingContext request, boolean confirmed) {
+    public Future<ClusterState> of(RoutingContext request, boolean confirmed) {
         return of(isForwarded(request), confirmed);
     }
 
-    Future<SwarmPicture> of(boolean isForwarded, boolean confirmed) {
-        return isForwarded ? whole(false).map(SwarmPicture::alone) : whole(confirmed);
+    Future<ClusterState> of(boolean isForwarded, boolean confirmed) {
+        return isForwarded ? whole(false).map(ClusterState::alone) : whole(confirmed);
     }
 
     /** For lists: a machine answers at once, and a role polls first. */
-    public Future<SwarmPicture> current(RoutingContext request) {
+    public Future<ClusterState> current(RoutingContext request) {
         return of(request, !hasRoster);
     }
 
     /** As {@link #current}, but a role whose own coordinator leads the model polls nobody. */
-    public Future<SwarmPicture> about(RoutingContext request, String model) {
+    public Future<ClusterState> about(RoutingContext request, String model) {
         return of(request, false)
                 .compose(swarm -> hasRoster
                                 || swarm.alone().cards().stream()
@@ -195,7 +195,7 @@ public final class ClusterStateView {
     }
 
     /** The swarm's models, each with the context that a request can get. */
-    public Future<List<ModelCard>> listed(SwarmPicture swarm) {
+    public Future<List<ModelCard>> listed(ClusterState swarm) {
         return Future.all(swarm.models().stream()
                         .map(model -> withHeldContext(model, LISTING))
                         .toList())

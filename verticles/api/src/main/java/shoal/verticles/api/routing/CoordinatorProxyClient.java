@@ -20,10 +20,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import shoal.codec.base.Hash256;
 import shoal.codec.base.NodeId;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelCard;
-import shoal.core.lifecycle.SwarmPicture;
-import shoal.codec.wire.Duty;
+import shoal.core.lifecycle.ClusterState;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.Right;
 import shoal.codec.wire.StreamKind;
 import shoal.codec.wire.TraceContext;
@@ -60,7 +60,7 @@ public final class CoordinatorProxyClient {
     private final LocalJobSubmitter own;
     private final ApiMetrics metrics;
     private final String cluster;
-    private final Map<Asked, Future<GenerationFrame.OnDuty>> duties = new HashMap<>();
+    private final Map<Asked, Future<GenerationFrame.StateReport>> duties = new HashMap<>();
 
     private record Asked(NodeId coordinator, String model) {}
 
@@ -90,9 +90,9 @@ public final class CoordinatorProxyClient {
     }
 
     /** A running answer cannot wait for the cluster state, so it asks a coordinator what that does. All who ask meanwhile share the question. */
-    Future<GenerationFrame.OnDuty> duty(NodeId coordinator, ModelCard model) {
+    Future<GenerationFrame.StateReport> duty(NodeId coordinator, ModelCard model) {
         var key = new Asked(coordinator, model.file());
-        Future<GenerationFrame.OnDuty> asked = duties.get(key);
+        Future<GenerationFrame.StateReport> asked = duties.get(key);
         if (asked == null) {
             asked = coordinator.equals(own())
                     ? own.duty(model.file())
@@ -103,7 +103,7 @@ public final class CoordinatorProxyClient {
             long begunNanos = System.nanoTime();
             asked.onComplete((reply, failure) -> {
                 long freshMillis = Math.max(
-                        failure == null && reply.duty() == Duty.SERVING
+                        failure == null && reply.duty() == CoordinatorState.SERVING
                                 ? clusterView.isLarge() ? FRESH_AMONG_MANY_MILLIS : FRESH_MILLIS
                                 : 0,
                         clusterView.isLarge()
@@ -121,14 +121,14 @@ public final class CoordinatorProxyClient {
         return asked;
     }
 
-    private Future<GenerationFrame.OnDuty> duty(PeerConnection peer, ModelCard model) {
-        var question = new GenerationFrame.AskDuty(Hash256.parse(model.facts().digest()));
-        return peer.ask(StreamKind.GENERATE, question, ASK_TIMEOUT).map(GenerationFrame.OnDuty.class::cast);
+    private Future<GenerationFrame.StateReport> duty(PeerConnection peer, ModelCard model) {
+        var question = new GenerationFrame.AskState(Hash256.parse(model.facts().digest()));
+        return peer.ask(StreamKind.GENERATE, question, ASK_TIMEOUT).map(GenerationFrame.StateReport.class::cast);
     }
 
     /** As {@link LocalJobSubmitter#start}, at another coordinator. */
     JobAttempt start(NodeId coordinator, String model, JobMessage.Job job, Consumer<JobMessage> heard) {
-        Future<FrameStream> stream = peers.connect(coordinator).compose(peer -> peer.open(StreamKind.DOOR));
+        Future<FrameStream> stream = peers.connect(coordinator).compose(peer -> peer.open(StreamKind.PROXY));
         return new RemoteJobAttempt(vertx(), stream, model, job, heard);
     }
 
@@ -163,12 +163,12 @@ public final class CoordinatorProxyClient {
      * @param wanted which status is taken; for any other the client is told nothing yet
      */
     public Future<Boolean> offer(
-            RoutingContext request, SwarmPicture swarm, Predicate<CoordinatorCard> which, IntPredicate wanted) {
+            RoutingContext request, ClusterState swarm, Predicate<CoordinatorStatus> which, IntPredicate wanted) {
         Future<Boolean> answered = Future.succeededFuture(false);
         var asked = new HashSet<NodeId>();
-        for (CoordinatorCard card : swarm.others().cards().stream()
+        for (CoordinatorStatus card : swarm.others().cards().stream()
                 .filter(which)
-                .sorted(CoordinatorCard.BEST_FIRST)
+                .sorted(CoordinatorStatus.BEST_FIRST)
                 .toList()) {
             if (asked.add(card.coordinator())) {
                 answered = answered.compose(done -> done
@@ -202,14 +202,14 @@ public final class CoordinatorProxyClient {
 
     private Future<Boolean> handOn(
             WaitingClient request, @Nullable Buffer body, NodeId coordinator, String model, IntPredicate wanted) {
-        ProxyFrame.DoorAsk ask = request.asAsk(body);
+        ProxyFrame.ProxiedAsk ask = request.asAsk(body);
         return peers.connect(coordinator)
-                .compose(peer -> peer.open(StreamKind.DOOR))
+                .compose(peer -> peer.open(StreamKind.PROXY))
                 .timeout(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .compose(stream -> Future.future(taken -> {
                     var handed = new ProxiedRequest(request, stream, wanted, taken);
                     if (request.trace() instanceof TraceContext trace) {
-                        stream.send(new ProxyFrame.DoorTrace(trace));
+                        stream.send(new ProxyFrame.ProxiedTrace(trace));
                     }
                     handed.begin(ask);
                     request.refusal.onSuccess(why -> handed.refuse(ApiException.notReady(why)));

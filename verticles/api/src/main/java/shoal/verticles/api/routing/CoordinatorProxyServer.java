@@ -107,7 +107,7 @@ public final class CoordinatorProxyServer {
     }
 
     public void start() {
-        endpoint.onStream(StreamKind.DOOR, this::serve);
+        endpoint.onStream(StreamKind.PROXY, this::serve);
     }
 
     private RequestOptions toOwnServer(HttpMethod method, String path) {
@@ -145,17 +145,17 @@ public final class CoordinatorProxyServer {
         var job = new OwnedElsewhere(stream);
         stream.onFrame(frame -> {
             switch (frame) {
-                case ProxyFrame.DoorTrace(TraceContext parent) -> inner.trace = parent;
-                case ProxyFrame.DoorAsk _, ProxyFrame.DoorMessage _
+                case ProxyFrame.ProxiedTrace(TraceContext parent) -> inner.trace = parent;
+                case ProxyFrame.ProxiedAsk _, ProxyFrame.ProxiedMessage _
                 when !stream.peer().isCoordinatorOf(cluster.name()) && !isMember(stream.peer()) ->
                     stream.refuse(ErrorCode.NOT_ALLOWED, "coordinators of this cluster alone may hand requests on.");
-                case ProxyFrame.DoorMessage _
+                case ProxyFrame.ProxiedMessage _
                 when isPrivate.getAsBoolean() && !stream.peer().right().includes(Right.COORDINATE) ->
                     stream.refuse(
                             ErrorCode.NOT_ALLOWED,
                             "a private swarm takes whole requests from its members, and no jobs.");
-                case ProxyFrame.DoorMessage message -> job.take(message);
-                case ProxyFrame.DoorAsk ask -> {
+                case ProxyFrame.ProxiedMessage message -> job.take(message);
+                case ProxyFrame.ProxiedAsk ask -> {
                     if (!isTaken(ask)) {
                         stream.refuse(
                                 ErrorCode.NOT_ALLOWED, "GET and POST of the model routes are handed on, nothing else.");
@@ -177,7 +177,7 @@ public final class CoordinatorProxyServer {
     }
 
     /** Refuses anything that could be read as more than one line of a request. */
-    private static boolean isTaken(ProxyFrame.DoorAsk ask) {
+    private static boolean isTaken(ProxyFrame.ProxiedAsk ask) {
         return (ask.method().equals("GET") || ask.method().equals("POST"))
                 && ask.path().matches("/(v1/|api/|infill|tokenize|detokenize|rerank).*")
                 && ask.path().chars().allMatch(c -> c > ' ' && c < 127)
@@ -208,7 +208,7 @@ public final class CoordinatorProxyServer {
         }
 
         /** The first message is the job, and each further one the wish to finish or discard it. */
-        void take(ProxyFrame.DoorMessage frame) {
+        void take(ProxyFrame.ProxiedMessage frame) {
             if (attempt != null && ProxyMessageCodec.isDiscard(frame)) {
                 attempt.discard();
             } else if (attempt != null) {
@@ -312,7 +312,7 @@ public final class CoordinatorProxyServer {
             this.stream = stream;
         }
 
-        void begin(ProxyFrame.DoorAsk ask) {
+        void begin(ProxyFrame.ProxiedAsk ask) {
             stream.onClose(() -> {
                 gone = true;
                 HttpClientRequest open = request;
@@ -351,12 +351,12 @@ public final class CoordinatorProxyServer {
 
         private void answer(HttpClientResponse response) {
             String type = response.getHeader("Content-Type");
-            stream.send(new ProxyFrame.DoorHead(response.statusCode(), type == null ? "" : type));
+            stream.send(new ProxyFrame.ProxiedHead(response.statusCode(), type == null ? "" : type));
             stream.onDrain(response::resume); // The handler must be there before the stream can fill.
             response.handler(bytes -> {
-                for (int at = 0; at < bytes.length(); at += ProxyFrame.DoorBytes.MAX_BYTES) {
-                    int end = Math.min(bytes.length(), at + ProxyFrame.DoorBytes.MAX_BYTES);
-                    stream.send(new ProxyFrame.DoorBytes(ByteBuffer.wrap(bytes.getBytes(at, end))));
+                for (int at = 0; at < bytes.length(); at += ProxyFrame.ProxiedBytes.MAX_BYTES) {
+                    int end = Math.min(bytes.length(), at + ProxyFrame.ProxiedBytes.MAX_BYTES);
+                    stream.send(new ProxyFrame.ProxiedBytes(ByteBuffer.wrap(bytes.getBytes(at, end))));
                 }
                 if (stream.isFull()) {
                     response.pause();

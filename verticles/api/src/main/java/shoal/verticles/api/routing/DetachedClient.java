@@ -95,8 +95,8 @@ public abstract non-sealed class DetachedClient extends WaitingClient {
     }
 
     @Override
-    final ProxyFrame.DoorAsk asAsk(@Nullable Buffer body) {
-        return new ProxyFrame.DoorAsk(
+    final ProxyFrame.ProxiedAsk asAsk(@Nullable Buffer body) {
+        return new ProxyFrame.ProxiedAsk(
                 "POST",
                 route,
                 "",

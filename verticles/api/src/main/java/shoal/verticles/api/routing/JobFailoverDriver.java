@@ -13,7 +13,7 @@ import shoal.core.lifecycle.RequestStatus;
 import shoal.core.serving.AnswerOwner;
 import shoal.core.serving.AnswerOwner.Effect;
 import shoal.core.serving.AnswerOwner.Input;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Progress;
 import shoal.verticles.api.http.ApiException;
@@ -196,8 +196,8 @@ public final class JobFailoverDriver {
         }
     }
 
-    private Input<JobMessage> replied(NodeId coordinator, GenerationFrame.OnDuty reply) {
-        boolean works = reply.duty().takesRequests() || reply.duty() == Duty.TAKING_OVER;
+    private Input<JobMessage> replied(NodeId coordinator, GenerationFrame.StateReport reply) {
+        boolean works = reply.duty().takesRequests() || reply.duty() == CoordinatorState.TAKING_OVER;
         if (works && !reply.reason().isEmpty() && System.nanoTime() - spokeNanos >= WORD_NANOS) {
             spokeNanos = System.nanoTime();
             awaited.accept(RequestStatus.of(RequestStatus.Kind.RECOVERING, "", List.of(), reply.reason()));

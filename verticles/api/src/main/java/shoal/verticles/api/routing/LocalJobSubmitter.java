@@ -66,9 +66,9 @@ public final class LocalJobSubmitter {
         throw ApiException.notReady("the model '" + model.name() + "' is not coordinated here any more; ask again");
     }
 
-    Future<GenerationFrame.OnDuty> duty(String file) {
+    Future<GenerationFrame.StateReport> duty(String file) {
         return of(file) instanceof CommandBus coordinator
-                ? coordinator.ask(BusAddresses.DUTY, new GenerationFrame.AskDuty())
+                ? coordinator.ask(BusAddresses.DUTY, new GenerationFrame.AskState())
                 : Future.failedFuture("it is not coordinated here");
     }
 

@@ -3,10 +3,10 @@ package shoal.verticles.api.routing;
 import java.util.List;
 import shoal.core.member.Member;
 import shoal.core.models.ModelFacts;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelCard;
-import shoal.core.lifecycle.SwarmPicture;
-import shoal.codec.wire.Duty;
+import shoal.core.lifecycle.ClusterState;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ModelPreset;
 import shoal.verticles.api.http.JsonResponses;
 import tools.jackson.databind.node.ObjectNode;
@@ -58,7 +58,7 @@ public final class ModelJson {
     }
 
     /** The list for a role that polls this one: its own coordinators' models, and how they are. */
-    public static ObjectNode listForPoll(SwarmPicture here) {
+    public static ObjectNode listForPoll(ClusterState here) {
         ObjectNode list = list(here.running());
         ObjectNode self = list.putObject("coordinator")
                 .put(
@@ -71,10 +71,10 @@ public final class ModelJson {
         return list;
     }
 
-    private static void describe(ObjectNode json, CoordinatorCard card) {
+    private static void describe(ObjectNode json, CoordinatorStatus card) {
         json.put("leads", card.leads())
                 .put("reason", card.trouble())
-                .put("taking_over", card.duty() == Duty.TAKING_OVER);
+                .put("taking_over", card.duty() == CoordinatorState.TAKING_OVER);
     }
 
     /** Gives a request the sampling parameters of the preset that the coordinator does not apply itself. */

@@ -16,7 +16,7 @@ import shoal.core.models.SwarmModel;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.RequestStatus;
 import shoal.core.lifecycle.Routing;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.ClusterState;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.JsonBodyParser;
 import shoal.verticles.api.http.RequestFootprint;
@@ -378,7 +378,7 @@ public final class ModelRouter {
         }
 
         /** Holds the request back while sleeping nodes are woken for it. */
-        private Future<Boolean> wake(SwarmPicture swarm, ModelCard model) {
+        private Future<Boolean> wake(ClusterState swarm, ModelCard model) {
             return swarm.self().equals(swarm.overview(model.file()).leader())
                             && own.of(model.file()) instanceof CommandBus bus
                     ? bus.ask(BusAddresses.NEED_NODES, new LifecycleMessage.NeedNodes(_ -> {}))
@@ -390,7 +390,7 @@ public final class ModelRouter {
         }
 
         /** Only a confirmed cluster state refuses. The machine that has handed a request on does the waiting. */
-        private Future<Boolean> follow(SwarmPicture swarm, Routing.Wish wish, boolean confirmed) {
+        private Future<Boolean> follow(ClusterState swarm, Routing.Wish wish, boolean confirmed) {
             if (request.isOver()) {
                 return Future.succeededFuture(true); // It was cancelled while it waited.
             }

@@ -16,8 +16,8 @@ import shoal.core.models.Supply;
 import shoal.core.lifecycle.Demand;
 import shoal.core.lifecycle.ModelCard;
 import shoal.core.lifecycle.RequestStatus;
-import shoal.core.lifecycle.ResidencyEffect;
-import shoal.core.lifecycle.ResidencyInput;
+import shoal.core.lifecycle.LifecycleEffect;
+import shoal.core.lifecycle.LifecycleInput;
 import shoal.verticles.api.http.ApiException;
 import shoal.verticles.api.http.KeepAliveTimer;
 import shoal.verticles.api.http.RequestFields;
@@ -86,10 +86,10 @@ public final class OnDemandModelLoader {
             ModelCard model,
             boolean isKept,
             Supplier<@Nullable RequestStatus> wait) {
-        var wish = new ResidencyInput.Acquire(++requests, model.file(), keepMillis(request, body, isKept));
+        var wish = new LifecycleInput.Acquire(++requests, model.file(), keepMillis(request, body, isKept));
         var waiter = new Waiter(wait);
         if (request.admission instanceof Long earlier) {
-            bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(earlier));
+            bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new LifecycleInput.Release(earlier));
         }
         request.admission = wish.request();
         if (request.isOver()) {
@@ -108,7 +108,7 @@ public final class OnDemandModelLoader {
         request.onEnd(_ -> {
             silence.stop();
             waiting.remove(wish.request());
-            bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Release(wish.request()));
+            bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new LifecycleInput.Release(wish.request()));
         });
         bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, wish);
         return waiter.admitted.future().andThen(_ -> {
@@ -166,15 +166,15 @@ public final class OnDemandModelLoader {
         }
     }
 
-    private void heard(ResidencyEffect news) {
-        if (news instanceof ResidencyEffect.Wait(long request, String why)
+    private void heard(LifecycleEffect news) {
+        if (news instanceof LifecycleEffect.Wait(long request, String why)
                 && waiting.get(request) instanceof Waiter waiter) {
             waiter.why = waiter.wait.get() instanceof RequestStatus wait ? wait.sentence() : why;
-        } else if (news instanceof ResidencyEffect.Admit(long request, NodeId _)
+        } else if (news instanceof LifecycleEffect.Admit(long request, NodeId _)
                 && waiting.get(request) instanceof Waiter waiter) {
 
             waiter.admitted.tryComplete();
-        } else if (news instanceof ResidencyEffect.Refuse(long request, String why)
+        } else if (news instanceof LifecycleEffect.Refuse(long request, String why)
                 && waiting.remove(request) instanceof Waiter waiter) {
             waiter.admitted.tryFail(ApiException.notReady(why));
             waiter.refusal.complete(why);
@@ -186,7 +186,7 @@ public final class OnDemandModelLoader {
         return bus.clusterState(false)
                 .map(swarm -> swarm.loadedAs(model.file()))
                 .compose(file -> {
-                    bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new ResidencyInput.Unload(file));
+                    bus.tell(BusAddresses.CLUSTER_STATE_UPDATES, new LifecycleInput.Unload(file));
                     return awaitUnloaded(file, MOST_POLLS);
                 });
     }

@@ -65,7 +65,7 @@ final class ProxiedRequest {
         }
     }
 
-    void begin(ProxyFrame.DoorAsk ask) {
+    void begin(ProxyFrame.ProxiedAsk ask) {
         response.onLeave(this::close);
         stream.onEnd(() -> {
             if (!over && taken.future().isComplete()) {
@@ -91,7 +91,7 @@ final class ProxiedRequest {
 
     private void heard(Frame frame) {
         switch (frame) {
-            case ProxyFrame.DoorHead(int status, String type) -> {
+            case ProxyFrame.ProxiedHead(int status, String type) -> {
                 if (!wanted.test(status)) {
                     taken.tryComplete(false);
                     close();
@@ -100,7 +100,7 @@ final class ProxiedRequest {
                 response.head(status, type);
                 taken.tryComplete(true);
             }
-            case ProxyFrame.DoorBytes(ByteBuffer bytes) -> {
+            case ProxyFrame.ProxiedBytes(ByteBuffer bytes) -> {
                 if (!over) {
                     response.write(Buffer.buffer(Frame.copy(bytes)));
                 }

@@ -46,11 +46,11 @@ import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Writes and reads the jobs and their news that travel in {@link ProxyFrame.DoorMessage}. docs/internals/PROTOCOL.md has the fields. A reader skips
+ * Writes and reads the jobs and their news that travel in {@link ProxyFrame.ProxiedMessage}. docs/internals/PROTOCOL.md has the fields. A reader skips
  * what follows the fields that it knows.
  */
 final class ProxyMessageCodec {
-    private static final int MAX_TEXT = ProxyFrame.DoorMessage.MAX_BYTES;
+    private static final int MAX_TEXT = ProxyFrame.ProxiedMessage.MAX_BYTES;
     private static final int MAX_ITEMS = GenerationFrame.Generate.MAX_PROMPT_BYTES;
 
     /** An image in a conversation is one long string. */
@@ -86,7 +86,7 @@ final class ProxyMessageCodec {
     static Frame write(JobMessage message) {
         var writer = new ProxyMessageCodec();
         writer.put(message);
-        return new ProxyFrame.DoorMessage(writer.out.asBuffer());
+        return new ProxyFrame.ProxiedMessage(writer.out.asBuffer());
     }
 
     /**
@@ -110,11 +110,11 @@ final class ProxyMessageCodec {
                             .putText(file.name())
                             .putVarint(file.size()));
         }
-        return new ProxyFrame.DoorMessage(writer.out.asBuffer());
+        return new ProxyFrame.ProxiedMessage(writer.out.asBuffer());
     }
 
     static boolean isDiscard(Frame frame) {
-        return frame instanceof ProxyFrame.DoorMessage(ByteBuffer bytes)
+        return frame instanceof ProxyFrame.ProxiedMessage(ByteBuffer bytes)
                 && bytes.hasRemaining()
                 && bytes.get(bytes.position()) == Kind.DISCARD.ordinal();
     }
@@ -323,7 +323,7 @@ final class ProxyMessageCodec {
     }
 
     private static <T> T read(Frame frame, String job, Function<Reader, T> fields) {
-        if (!(frame instanceof ProxyFrame.DoorMessage(ByteBuffer bytes))) {
+        if (!(frame instanceof ProxyFrame.ProxiedMessage(ByteBuffer bytes))) {
             throw new MalformedException("a door takes messages here, not " + frame.type());
         }
         try {

@@ -11,7 +11,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import shoal.core.lifecycle.CoordinatorCard;
+import shoal.core.lifecycle.CoordinatorStatus;
 import shoal.core.lifecycle.ModelServingNodes;
 import shoal.core.lifecycle.Runner;
 import shoal.core.serving.RequestQueue;
@@ -51,7 +51,7 @@ public final class RequestQueues {
 
     private void heard(Runner runner) {
         ModelServingNodes nodes = runner.nodes();
-        if (!nodes.placed().isEmpty() && runner.card() instanceof CoordinatorCard card) {
+        if (!nodes.placed().isEmpty() && runner.card() instanceof CoordinatorStatus card) {
             Integer before = pipelines.put(card.file(), nodes.pipelines());
             RequestQueue<Promise<Void>> queue = queues.get(new Key(Work.JOBS, card.file()));
             if (queue != null && !Objects.equals(before, nodes.pipelines())) {

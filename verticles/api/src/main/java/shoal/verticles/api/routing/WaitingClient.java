@@ -102,7 +102,7 @@ public abstract sealed class WaitingClient permits WaitingHttpClient, DetachedCl
     abstract boolean hasRawBody();
 
     /** The request for another machine. @param body null for the one that it came with */
-    abstract ProxyFrame.DoorAsk asAsk(@Nullable Buffer body);
+    abstract ProxyFrame.ProxiedAsk asAsk(@Nullable Buffer body);
 
     /** Takes the response that another machine sends on this stream. */
     abstract ProxiedRequest.Sink sink(FrameStream stream);

@@ -98,11 +98,11 @@ final class WaitingHttpClient extends WaitingClient {
     }
 
     @Override
-    ProxyFrame.DoorAsk asAsk(@Nullable Buffer body) {
+    ProxyFrame.ProxiedAsk asAsk(@Nullable Buffer body) {
         Buffer sent =
                 body != null || request.body() == null ? body : request.body().buffer();
         String lastEvent = request.request().getHeader("Last-Event-ID");
-        return new ProxyFrame.DoorAsk(
+        return new ProxyFrame.ProxiedAsk(
                 request.request().method().name(),
                 request.request().uri(),
                 lastEvent == null || lastEvent.length() > Frame.MAX_TEXT_BYTES / 4 ? "" : lastEvent,

@@ -113,7 +113,7 @@ class CoordinatorProxyServerTest {
                         new NodeId(Hash256.ZERO),
                         "cluster",
                         new ProfileReader().read().cluster().name()));
-        var ask = new ProxyFrame.DoorAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
+        var ask = new ProxyFrame.ProxiedAsk("GET", "/v1/", "", person, ByteBuffer.allocate(0));
         FrameStream stream = answering(FrameStream.class, Map.of("peer", member, "onFrame", ask, "isFull", false));
         serve(answering(PeerNetwork.class, Map.of("onStream", stream)), http);
         assertEquals(right != Right.COORDINATE, await(marked.future()));
@@ -188,7 +188,7 @@ class CoordinatorProxyServerTest {
     /** From a new machine. */
     private Future<JobMessage> embed(QuicEndpoint server, String user, int bytes) {
         var job = new JobMessage.Embed(null, List.of(new JobMessage.Prompt.Text("a".repeat(bytes))), false, 1, 0);
-        Future<FrameStream> stream = open().connect(server.contact()).compose(peer -> peer.open(StreamKind.DOOR));
+        Future<FrameStream> stream = open().connect(server.contact()).compose(peer -> peer.open(StreamKind.PROXY));
         return Future.future(outcome -> new RemoteJobAttempt(vertx, stream, "m", job.by(user), outcome::tryComplete));
     }
 
@@ -216,7 +216,7 @@ class CoordinatorProxyServerTest {
     private static Future<Long> ask(QuicEndpoint client, QuicEndpoint server, String path) {
         Promise<Long> whole = Promise.promise();
         client.connect(server.contact())
-                .compose(peer -> peer.open(StreamKind.DOOR))
+                .compose(peer -> peer.open(StreamKind.PROXY))
                 .onFailure(whole::tryFail)
                 .onSuccess(stream -> {
                     var bytes = new long[1];
@@ -226,11 +226,11 @@ class CoordinatorProxyServerTest {
                         stream.end();
                     });
                     stream.onFrame(frame -> {
-                        if (frame instanceof ProxyFrame.DoorBytes(ByteBuffer some)) {
+                        if (frame instanceof ProxyFrame.ProxiedBytes(ByteBuffer some)) {
                             bytes[0] += some.remaining();
                         }
                     });
-                    stream.send(new ProxyFrame.DoorAsk("GET", path, "", "127.0.0.1", ByteBuffer.allocate(0)));
+                    stream.send(new ProxyFrame.ProxiedAsk("GET", path, "", "127.0.0.1", ByteBuffer.allocate(0)));
                 });
         return whole.future();
     }

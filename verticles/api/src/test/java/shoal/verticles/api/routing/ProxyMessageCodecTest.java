@@ -89,10 +89,10 @@ class ProxyMessageCodecTest {
     @ParameterizedTest
     @MethodSource("messages")
     void aMessageArrivesAsItWasAndIsRefusedWhenItIsCutShort(JobMessage message) {
-        ByteBuffer bytes = ((ProxyFrame.DoorMessage) ProxyMessageCodec.write(message)).message();
-        assertEquals(message, ProxyMessageCodec.read(new ProxyFrame.DoorMessage(bytes.duplicate()), "id"));
+        ByteBuffer bytes = ((ProxyFrame.ProxiedMessage) ProxyMessageCodec.write(message)).message();
+        assertEquals(message, ProxyMessageCodec.read(new ProxyFrame.ProxiedMessage(bytes.duplicate()), "id"));
         for (int size = 1; size < bytes.remaining(); size++) {
-            var cut = new ProxyFrame.DoorMessage(bytes.slice(bytes.position(), size));
+            var cut = new ProxyFrame.ProxiedMessage(bytes.slice(bytes.position(), size));
             assertThrows(MalformedException.class, () -> ProxyMessageCodec.read(cut, "id"));
         }
     }

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import shoal.engine.generate.ModelDrafter;
 import shoal.engine.generate.SiblingDrafter;
-import shoal.engine.generate.Siblings;
+import shoal.engine.generate.DraftModels;
 import shoal.engine.model.ModelFile;
 import shoal.core.draft.SiblingSize;
 import shoal.codec.wire.Sampling;
@@ -102,7 +102,7 @@ final class LocalSibling implements SiblingDrafter {
         try (ModelFile other = ModelFile.open(candidate)) {
             // The file may be the small first part of a large set.
             if (SiblingSize.isSmallEnough(other.sizeBytes(), large.header().dataEnd())
-                    && Siblings.speaks(other.header(), large.generator().tokenizer())
+                    && DraftModels.speaks(other.header(), large.generator().tokenizer())
                     && compute.hasRoomForSibling(large, other.header())) {
                 open(candidate, true);
             }

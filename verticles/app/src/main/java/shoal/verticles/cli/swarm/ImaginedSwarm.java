@@ -33,7 +33,7 @@ import shoal.core.group.ChoiceReport;
 import shoal.core.group.GroupPlanner;
 import shoal.core.group.GroupQuestion;
 import shoal.core.placement.CutCosts;
-import shoal.core.placement.Fitting;
+import shoal.core.placement.ContextFitting;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.MemoryAccount;
 import shoal.core.placement.MixturePlanner;
@@ -273,13 +273,13 @@ final class ImaginedSwarm {
         paging.values().stream()
                 .filter(node -> node.limitBytes() > 0)
                 .forEach(node -> ExpertSlots.requireRoom(experts, node.limitBytes()));
-        var fitting = new Fitting(
-                List.of(new Fitting.Cut(parts, question)),
+        var fitting = new ContextFitting(
+                List.of(new ContextFitting.Cut(parts, question)),
                 cut -> experts.isEmpty()
                         ? null
                         : new MixturePlanner(cut.question(), new MixturePlanner.Mixture(experts, parts), paging)
                                 .choose("auto", null));
-        Fitting.Fit fit = Fitting.evened(length == 0 ? fitting.roomy(fitting.place()) : fitting.place());
+        ContextFitting.Fit fit = ContextFitting.evened(length == 0 ? fitting.roomy(fitting.place()) : fitting.place());
         if (fit.context() < length) {
             throw new PlacementPlanner.NoPlacementException(String.format(
                     Locale.ROOT,
@@ -290,7 +290,7 @@ final class ImaginedSwarm {
         int wanted = question.cuts().positions();
         question = fit.cut().question();
         MixturePlanner.Choice mixture = fit.mixture();
-        PlacementPlan plan = Fitting.explained(fit);
+        PlacementPlan plan = ContextFitting.explained(fit);
         Function<NodeId, String> called = node -> names.getOrDefault(node, node.toHex());
         Map<String, Object> report = PlanReport.of(model.fileName(), ranges, question, plan, called);
         if (mixture != null) {

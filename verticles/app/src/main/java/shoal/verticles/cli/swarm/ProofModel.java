@@ -14,7 +14,7 @@ import shoal.bridge.hash.BlockHashers;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.bridge.kernel.Kernels;
-import shoal.bridge.kernel.SumOrder;
+import shoal.bridge.kernel.ReductionOrder;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Stage;
 import shoal.engine.model.StageArithmetic;
@@ -135,7 +135,7 @@ final class ProofModel implements AutoCloseable {
         // A stage that has not signed is taken to compute as the first that has, on a CPU.
         Arithmetic unsigned = shares.stream()
                 .flatMap(share -> Stream.ofNullable(share.claim()))
-                .map(signed -> signed.claim().setup().arithmetic().onCpus(SumOrder.NAME))
+                .map(signed -> signed.claim().setup().arithmetic().onCpus(ReductionOrder.NAME))
                 .findFirst()
                 .orElse(StageArithmetic.CPU.withCorrected(Arithmetic.Corrected.YES));
         var setups = new ArrayList<StageSetup>();

@@ -12,15 +12,15 @@ import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.core.placement.Demand;
 import shoal.core.placement.LoadForecast;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.verticles.environment.Environment;
 import tools.jackson.databind.json.JsonMapper;
 
 class PlanTextTest {
     private static final List<String> NAMES = List.of("desk", "attic", "laptop", "box", "phone");
 
-    private static Way way(int... machines) {
-        return new Way(
+    private static PipelineRoute way(int... machines) {
+        return new PipelineRoute(
                 Epoch.FIRST,
                 List.of(new LayerRange(0, 9), new LayerRange(10, 11), new LayerRange(12, 23)),
                 Stream.of(0, 1, 2).map(stage -> id(machines[stage])).toList());

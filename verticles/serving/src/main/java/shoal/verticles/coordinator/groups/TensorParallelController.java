@@ -22,7 +22,7 @@ import shoal.codec.base.Contact;
 import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.Division;
 import shoal.codec.group.GroupCodec;
 import shoal.codec.group.GroupFigures;
@@ -52,7 +52,7 @@ public final class TensorParallelController {
                             .skip(1)
                             .toList()
                             .equals(group.deal().shares().stream()
-                                    .map(Deal.Share::held)
+                                    .map(RowShares.Share::held)
                                     .toList());
         }
     }
@@ -201,7 +201,7 @@ public final class TensorParallelController {
                                         + Math.round(100.0
                                                 * Division.asPlanned(group.deal())
                                                         .share(rank)
-                                                / Deal.WHOLE) + " %)")
+                                                / RowShares.WHOLE) + " %)")
                                 .collect(Collectors.joining(", ")),
                         switch (group.serves()) {
                             case ALL -> "";

@@ -24,7 +24,7 @@ import shoal.core.group.Distances;
 import shoal.core.group.GroupExperience;
 import shoal.codec.group.GroupMessage;
 import shoal.core.group.GroupPlan;
-import shoal.core.group.GroupPlan.Crew;
+import shoal.core.group.GroupPlan.StageGroup;
 import shoal.core.group.GroupPlanner;
 import shoal.core.group.GroupQuestion;
 import shoal.codec.metainfo.ModelManifest;
@@ -256,22 +256,22 @@ public final class TensorParallelPlanning {
     }
 
     /** For each stage the group that runs it now, or its node alone. */
-    private static List<Crew> crews(Layout layout, List<TensorParallelController.Formed> present) {
+    private static List<StageGroup> crews(Layout layout, List<TensorParallelController.Formed> present) {
         List<LayerRange> cut = layout.cut();
         return IntStream.range(0, cut.size())
                 .mapToObj(stage -> running(
                                 present, cut.get(stage), layout.leaders().get(stage))
-                        .orElse(Crew.alone(layout.leaders().get(stage))))
+                        .orElse(StageGroup.alone(layout.leaders().get(stage))))
                 .toList();
     }
 
-    private static Optional<Crew> running(
+    private static Optional<StageGroup> running(
             List<TensorParallelController.Formed> present, LayerRange layers, NodeId leader) {
         return present.stream()
                 .map(TensorParallelController.Formed::group)
                 .filter(group -> group.layers().equals(layers) && group.leader().equals(leader))
                 .map(group ->
-                        new Crew(group.members().stream().map(Contact::id).toList(), group.deal(), group.serves()))
+                        new StageGroup(group.members().stream().map(Contact::id).toList(), group.deal(), group.serves()))
                 .findFirst();
     }
 
@@ -281,7 +281,7 @@ public final class TensorParallelPlanning {
         ServedModel model = facts.cutModel();
         var orders = new ArrayList<Assignment>();
         for (ModelManifest.Shard shard : model.manifest().shards()) {
-            Crew crew = plan.crews().get(shard.index());
+            StageGroup crew = plan.crews().get(shard.index());
             if (crew.isGroup()) {
                 orders.add(new Assignment(
                         shard.piecesRoot(),

@@ -7,7 +7,7 @@ import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupFigures;
 import shoal.codec.group.GroupMessage.Standing;
 import shoal.core.serving.Pipeline;
@@ -47,7 +47,7 @@ public final class TensorParallelStatus {
             members.add(new StatusMessage.GroupMember(
                     node,
                     rank == 0 ? Part.LEADING : part(trouble, share),
-                    (double) share / Deal.WHOLE,
+                    (double) share / RowShares.WHOLE,
                     figures.tokens().get(rank),
                     own.tokens(),
                     trouble));
@@ -71,7 +71,7 @@ public final class TensorParallelStatus {
     private static GroupFigures alone(int size) {
         return new GroupFigures(
                 IntStream.range(0, size)
-                        .mapToObj(rank -> rank == 0 ? Deal.WHOLE : 0)
+                        .mapToObj(rank -> rank == 0 ? RowShares.WHOLE : 0)
                         .toList(),
                 Collections.nCopies(size, 0L),
                 0,

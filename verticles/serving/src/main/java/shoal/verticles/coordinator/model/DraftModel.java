@@ -12,7 +12,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import shoal.engine.generate.LocalGenerator;
 import shoal.engine.generate.ModelDrafter;
-import shoal.engine.generate.Siblings;
+import shoal.engine.generate.DraftModels;
 import shoal.bridge.kernel.CacheType;
 import shoal.bridge.kernel.KernelChoice;
 import shoal.bridge.kernel.KernelSettings;
@@ -57,7 +57,7 @@ public final class DraftModel implements AutoCloseable {
 
     /** Its weights and all its contexts. */
     static long memoryBytes(Gguf header, Profile.Compute compute) {
-        return Siblings.memoryBytes(header, cacheType(compute), Scheduler.MOST_GUESSED_SEQUENCES);
+        return DraftModels.memoryBytes(header, cacheType(compute), Scheduler.MOST_GUESSED_SEQUENCES);
     }
 
     long memoryBytes() {
@@ -105,7 +105,7 @@ public final class DraftModel implements AutoCloseable {
     }
 
     ModelDrafter drafterOf(EngineEffect.Draft question) {
-        SchedulerEffect.Guess wish = question.wish();
+        SchedulerEffect.Draft wish = question.wish();
         Context context = drafters.remove(wish.session());
         if (context == null) {
             int[] text = wish.tokens().stream().mapToInt(Integer::intValue).toArray();

@@ -13,7 +13,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import shoal.engine.generate.Siblings;
+import shoal.engine.generate.DraftModels;
 import shoal.bridge.kernel.KernelSettings;
 import shoal.engine.model.ModelFile;
 import shoal.engine.model.Presence;
@@ -25,7 +25,7 @@ import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.TransferMessage;
 import shoal.verticles.config.Profile;
 
-/** Keeps the smallest {@link Siblings sibling} among the swarm's models open as the draft model, while there is room for it. One event loop. */
+/** Keeps the smallest {@link DraftModels sibling} among the swarm's models open as the draft model, while there is room for it. One event loop. */
 public final class DraftModelFinder {
     private static final Logger LOG = LoggerFactory.getLogger(DraftModelFinder.class);
 
@@ -90,7 +90,7 @@ public final class DraftModelFinder {
                 .compose(path -> vertx.executeBlocking(
                         () -> {
                             try (ModelFile sparse = ModelFile.openSparse(path, Presence.ALL)) {
-                                return Siblings.speaks(sparse.header(), model.tokenizer())
+                                return DraftModels.speaks(sparse.header(), model.tokenizer())
                                         ? DraftModel.memoryBytes(sparse.header(), compute)
                                         : NO_SIBLING;
                             }

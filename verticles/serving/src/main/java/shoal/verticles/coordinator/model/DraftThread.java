@@ -68,7 +68,7 @@ public final class DraftThread implements AutoCloseable {
         if (thread.isShutdown()) {
             return;
         }
-        SchedulerEffect.Guess wish = question.wish();
+        SchedulerEffect.Draft wish = question.wish();
         DraftModel asked = wish.most() > 0 ? model : null;
         thread.execute(() -> {
             List<Proposal> drafts = List.of();

@@ -35,7 +35,7 @@ import shoal.codec.gguf.LayerLoop;
 import shoal.codec.gguf.LayerWeights;
 import shoal.codec.metainfo.ModelManifest;
 import shoal.core.placement.CutCosts;
-import shoal.core.placement.Fitting;
+import shoal.core.placement.ContextFitting;
 import shoal.core.placement.LikeSpeeds;
 import shoal.core.placement.LinkTimes;
 import shoal.core.placement.LoadForecast;
@@ -54,7 +54,7 @@ import shoal.core.placement.PlanReport;
 import shoal.core.placement.Privacy;
 import shoal.core.placement.Situation;
 import shoal.core.placement.SpeedWindow;
-import shoal.core.placement.Way;
+import shoal.core.placement.PipelineRoute;
 import shoal.core.serving.Coordinator;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
@@ -165,7 +165,7 @@ public final class PlacementService {
 
     /** Looks for a plan that is worth moving to. Fails as {@link #plan} does. */
     public Future<Improvement> improve(
-            ServedModel model, Collection<Result.Capabilities> nodes, Way now, int sequences, Situation situation) {
+            ServedModel model, Collection<Result.Capabilities> nodes, PipelineRoute now, int sequences, Situation situation) {
         return consult(model, nodes, now, sequences, policy -> {
             long began = System.nanoTime();
             return new Improvement(policy.improve(now, situation), System.nanoTime() - began);
@@ -174,7 +174,7 @@ public final class PlacementService {
 
     /** As {@link PlacementPolicy#forecast}. */
     public Future<Optional<LoadForecast>> forecast(
-            ServedModel model, Collection<Result.Capabilities> nodes, Way now, Situation situation) {
+            ServedModel model, Collection<Result.Capabilities> nodes, PipelineRoute now, Situation situation) {
         return consult(
                 model,
                 nodes,
@@ -186,7 +186,7 @@ public final class PlacementService {
     private <T> Future<T> consult(
             ServedModel model,
             Collection<Result.Capabilities> nodes,
-            Way now,
+            PipelineRoute now,
             int sequences,
             Function<PlacementPolicy, T> question) {
         List<Result.Capabilities> all = List.copyOf(nodes);
@@ -221,9 +221,9 @@ public final class PlacementService {
             Map<NodeId, LikeSpeeds.Settled> speeds = speeds(model, all);
             return search(model, all, () -> {
                 PlacementPolicy policy = policy(model, all, speeds, links, sequences, needed);
-                Fitting.Fit fit = policy.place(keep ? Occasion.FAILOVER : explain ? Occasion.IDEAL : Occasion.FIRST);
-                PlacementPlan plan = explain ? Fitting.explained(fit) : fit.plan();
-                return planned(model, policy, new Fitting.Fit(fit.cut(), plan, fit.mixture()));
+                ContextFitting.Fit fit = policy.place(keep ? Occasion.FAILOVER : explain ? Occasion.IDEAL : Occasion.FIRST);
+                PlacementPlan plan = explain ? ContextFitting.explained(fit) : fit.plan();
+                return planned(model, policy, new ContextFitting.Fit(fit.cut(), plan, fit.mixture()));
             });
         });
     }
@@ -433,7 +433,7 @@ public final class PlacementService {
         return report;
     }
 
-    private static Planned planned(ServedModel model, PlacementPolicy policy, Fitting.Fit fit) {
+    private static Planned planned(ServedModel model, PlacementPolicy policy, ContextFitting.Fit fit) {
         PlacementPolicy.Stages stages = policy.stages(fit);
         return new Planned(
                 stages.cut().equals(model.shardRanges()) ? model : model.cutAt(stages.cut()),

@@ -17,8 +17,8 @@ import shoal.codec.command.Command;
 import shoal.codec.command.CommandException;
 import shoal.codec.command.Result;
 import shoal.codec.metainfo.ModelManifest;
-import shoal.core.placement.Standing;
-import shoal.core.placement.UpkeepEffect;
+import shoal.core.placement.ShardHolders;
+import shoal.core.placement.PlacementEffect;
 import shoal.verticles.bus.BusAddresses;
 import shoal.verticles.bus.CommandBus;
 import shoal.verticles.bus.LifecycleMessage;
@@ -45,7 +45,7 @@ public final class ShardLoadClient {
     private final NodeDiscovery members;
     private final ModelFinder finder;
     private final BooleanSupplier int8Cache;
-    private final Map<Standing.Spare, Runnable> firstLayers = new HashMap<>();
+    private final Map<ShardHolders.Spare, Runnable> firstLayers = new HashMap<>();
 
     /** The loads that have no answer yet. */
     private final List<Sent> running = new ArrayList<>();
@@ -71,7 +71,7 @@ public final class ShardLoadClient {
     public void start() {
         bus.onNews(Command.ShardProgress.class, (node, progress) -> {
             if (progress.layersReady() != null && progress.layersReady() > 0) {
-                Runnable awaited = firstLayers.remove(new Standing.Spare(node, progress.shardId()));
+                Runnable awaited = firstLayers.remove(new ShardHolders.Spare(node, progress.shardId()));
                 if (awaited != null) {
                     awaited.run();
                 }
@@ -84,7 +84,7 @@ public final class ShardLoadClient {
      *
      * @param usable runs when the node has the first of them and can be given work, or never
      */
-    public Future<?> load(ServedModel model, UpkeepEffect.Load wish, Runnable usable) {
+    public Future<?> load(ServedModel model, PlacementEffect.Load wish, Runnable usable) {
         ModelManifest.Shard file = model.manifest().shardOfLayer(wish.layers().first());
         int shard = model.isUnsplit() ? wish.shard() : file.index();
         NodeId node = wish.node();
@@ -103,7 +103,7 @@ public final class ShardLoadClient {
                 new LifecycleMessage.Reached(
                         StartupMilestone.LOAD_SENT,
                         "sent LOAD_SHARD { shard_id: " + shard + " } to " + node.toShortHex()));
-        var coming = new Standing.Spare(node, shard);
+        var coming = new ShardHolders.Spare(node, shard);
         firstLayers.put(coming, usable);
         var sent = new Sent(node, load);
         running.add(sent);
@@ -118,13 +118,13 @@ public final class ShardLoadClient {
         return neighbours == null
                 ? loaded
                 : loaded.compose(
-                                _ -> standBy(model, new UpkeepEffect.Introduce(node, shard, wish.layers(), neighbours)))
+                                _ -> standBy(model, new PlacementEffect.Introduce(node, shard, wish.layers(), neighbours)))
                         .compose(_ -> members.update(node)) // Auditors are chosen by what they have loaded.
                         .onSuccess(_ -> LOG.info("{} stands by for layers {}", node.toShortHex(), wish.layers()));
     }
 
     /** Has a node that has layers ready open connections to those that are, or may come to be, next to it. */
-    public Future<Result.StandsBy> standBy(ServedModel model, UpkeepEffect.Introduce spare) {
+    public Future<Result.StandsBy> standBy(ServedModel model, PlacementEffect.Introduce spare) {
         var neighbours = new ArrayList<Contact>();
         neighbours.add(endpoint.contact());
         for (Contact next : members.contacts(spare.neighbours())) {

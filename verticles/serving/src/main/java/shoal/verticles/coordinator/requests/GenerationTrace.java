@@ -100,7 +100,7 @@ final class GenerationTrace {
                 computes = true;
                 next("prefill");
             }
-            case RequestEvent.PromptRead prefilled ->
+            case RequestEvent.PromptPrefilled prefilled ->
                 whole.set("gen_ai.usage.cache_read.input_tokens", prefilled.cached());
             case RequestEvent.Token _ -> {
                 if (tokens++ == 0) {

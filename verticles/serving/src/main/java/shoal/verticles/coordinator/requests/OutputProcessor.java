@@ -111,7 +111,7 @@ final class OutputProcessor implements Consumer<RequestEvent> {
         switch (event) {
             case RequestEvent.Accepted(Pipeline through) -> accepted.complete(through);
             case RequestEvent.Started() -> client.accept(JobMessage.GenerationEvent.Prefilling.BEGUN);
-            case RequestEvent.PromptRead prefilled -> {
+            case RequestEvent.PromptPrefilled prefilled -> {
                 cachedTokens = prefilled.cached();
                 if (!prefilled.scores().isEmpty()) {
                     client.accept(new JobMessage.GenerationEvent.PromptScored(prefilled.scores().stream()

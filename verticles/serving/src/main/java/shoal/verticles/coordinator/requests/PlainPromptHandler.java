@@ -64,7 +64,7 @@ public record PlainPromptHandler(
         } else {
             endpoint.onStream(
                     StreamKind.GENERATE,
-                    first -> first instanceof GenerationFrame.AskDuty(Hash256 model) && driver.isFor(model),
+                    first -> first instanceof GenerationFrame.AskState(Hash256 model) && driver.isFor(model),
                     handler);
         }
         bus.answerLocally(BusAddresses.GENERATE, this::generate);
@@ -161,7 +161,7 @@ public record PlainPromptHandler(
                     case GenerationFrame.WantReceipt() -> features.add(RequestFeature.RECEIPT);
                     case GenerationFrame.Resume(Progress had) -> progress = had;
                     case GenerationFrame.Generate wish -> generate(wish);
-                    case GenerationFrame.AskDuty _ -> reply(driver.onDuty());
+                    case GenerationFrame.AskState _ -> reply(driver.onDuty());
                     case GenerationFrame.AskWaiting() ->
                         reply(new GenerationFrame.Waiting(Bounds.abridge(waitingReason.get(), Frame.MAX_TEXT_BYTES / 3)));
                     case GenerationFrame.AskSampling() ->

@@ -27,7 +27,7 @@ final class RequestLogLine {
             through = accepted.through();
         } else if (event instanceof RequestEvent.Resumed resumed) {
             through = resumed.through();
-        } else if (event instanceof RequestEvent.PromptRead prefilled) {
+        } else if (event instanceof RequestEvent.PromptPrefilled prefilled) {
             cached = prefilled.cached();
         } else if (event instanceof RequestEvent.Token && tokens++ == 0) {
             firstNanos = System.nanoTime();

@@ -13,15 +13,15 @@ import shoal.codec.base.Bounds;
 import shoal.codec.base.Hash256;
 import shoal.codec.command.CommandException;
 import shoal.core.placement.MemoryAccount;
-import shoal.core.failover.Succession;
-import shoal.core.placement.UpkeepInput;
+import shoal.core.failover.LeaderElection;
+import shoal.core.placement.PlacementInput;
 import shoal.core.serving.Coordinator;
 import shoal.core.serving.CoordinatorEffect;
 import shoal.core.serving.CoordinatorInput;
 import shoal.core.serving.Engine;
 import shoal.core.serving.EngineInput;
 import shoal.core.serving.Pipeline;
-import shoal.codec.wire.Duty;
+import shoal.codec.wire.CoordinatorState;
 import shoal.codec.wire.ErrorCode;
 import shoal.codec.wire.Frame;
 import shoal.verticles.config.Profile;
@@ -73,11 +73,11 @@ public final class CoordinatorDriver {
         context.runOnContext(_ -> feedNow(input));
     }
 
-    public void feed(UpkeepInput input) {
+    public void feed(PlacementInput input) {
         feed(new CoordinatorInput.Placement(input));
     }
 
-    public void feed(Succession.Input input) {
+    public void feed(LeaderElection.Input input) {
         feed(new CoordinatorInput.Election(input));
     }
 
@@ -135,11 +135,11 @@ public final class CoordinatorDriver {
         return machine == null ? "the swarm is not ready: " + trouble : machine.whyNotReady();
     }
 
-    public GenerationFrame.OnDuty onDuty() {
-        Duty duty = machine == null ? Duty.NOT_READY : machine.duty(StateMachineDriver.nowNanos());
+    public GenerationFrame.StateReport onDuty() {
+        CoordinatorState duty = machine == null ? CoordinatorState.NOT_READY : machine.duty(StateMachineDriver.nowNanos());
         String awaited = machine == null ? "" : machine.awaited();
-        String reason = duty == Duty.SERVING || !awaited.isEmpty() ? awaited : whyNotReady();
-        return new GenerationFrame.OnDuty(
+        String reason = duty == CoordinatorState.SERVING || !awaited.isEmpty() ? awaited : whyNotReady();
+        return new GenerationFrame.StateReport(
                 model == null ? Hash256.ZERO : model.manifest().modelRoot(),
                 duty,
                 Bounds.abridge(reason, Frame.MAX_TEXT_BYTES / 3));

@@ -18,8 +18,8 @@ import shoal.codec.base.NodeId;
 import shoal.codec.command.Result;
 import shoal.core.dht.DhtKeys;
 import shoal.core.placement.NodeSpeeds;
-import shoal.core.lifecycle.CoordinatorCard;
-import shoal.core.lifecycle.SwarmPicture;
+import shoal.core.lifecycle.CoordinatorStatus;
+import shoal.core.lifecycle.ClusterState;
 import shoal.core.serving.Pipeline;
 import shoal.codec.wire.Availability;
 import shoal.codec.wire.Role;
@@ -117,10 +117,10 @@ public final class SwarmStatus {
                 });
     }
 
-    private static List<NodeId> present(SwarmPicture swarm) {
+    private static List<NodeId> present(ClusterState swarm) {
         Stream<NodeId> on =
-                swarm.machines().keySet().stream().filter(id -> swarm.presence(id) == SwarmPicture.Presence.ON);
-        return Stream.concat(on, swarm.cards().stream().map(CoordinatorCard::coordinator))
+                swarm.machines().keySet().stream().filter(id -> swarm.presence(id) == ClusterState.Presence.ON);
+        return Stream.concat(on, swarm.cards().stream().map(CoordinatorStatus::coordinator))
                 .toList();
     }
 

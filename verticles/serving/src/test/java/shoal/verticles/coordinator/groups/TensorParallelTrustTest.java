@@ -16,7 +16,7 @@ import shoal.codec.base.Hash256;
 import shoal.codec.base.LayerRange;
 import shoal.codec.base.NodeId;
 import shoal.codec.group.Assignment;
-import shoal.codec.group.Deal;
+import shoal.codec.group.RowShares;
 import shoal.codec.group.GroupMessage.Report;
 
 class TensorParallelTrustTest {
@@ -140,6 +140,6 @@ class TensorParallelTrustTest {
                 .map(id -> new Contact(id, List.of(new Endpoint("127.0.0.1", 9))))
                 .toList();
         return new Assignment(
-                Hash256.ZERO, "model.gguf", 1, new LayerRange(0, 1), contacts, Deal.even(members.length), false);
+                Hash256.ZERO, "model.gguf", 1, new LayerRange(0, 1), contacts, RowShares.even(members.length), false);
     }
 }
