@@ -600,46 +600,6 @@
             </environmentVariables>
           </configuration>
         </plugin>
-        <!-- Plants bugs in core's state machines, one at a time, and runs the quick tests on each: shoal test with the flag "mutants". -->
-        <plugin>
-          <groupId>org.pitest</groupId>
-          <artifactId>pitest-maven</artifactId>
-          <version>${pitest.version}</version>
-          <configuration>
-            <excludedGroups>deep</excludedGroups>
-            <parseSurefireConfig>false</parseSurefireConfig>
-            <parseSurefireArgLine>false</parseSurefireArgLine>
-            <jvmArgs>
-              <!-- A mutant that loops for ever ends its JVM, so few live long enough for the optimising compiler. -->
-              <jvmArg>-XX:TieredStopAtLevel=1</jvmArg>
-              <jvmArg>-XX:+UseSerialGC</jvmArg>
-              <jvmArg>-Xmx1g</jvmArg>
-              <jvmArg>-Djunit.jupiter.extensions.autodetection.enabled=true</jvmArg>
-              <jvmArg>-Dshoal.repository=${maven.multiModuleProjectDirectory}</jvmArg>
-            </jvmArgs>
-            <outputFormats>
-              <param>HTML</param>
-              <param>XML</param>
-            </outputFormats>
-            <!-- A mutant whose tests take too long counts as dead, and PIT's 4 s are too few for a simulation on a busy machine. -->
-            <timeoutConstant>20000</timeoutConstant>
-            <mutationThreshold>90</mutationThreshold>
-          </configuration>
-          <dependencies>
-            <dependency>
-              <groupId>org.pitest</groupId>
-              <artifactId>pitest-junit5-plugin</artifactId>
-              <version>${pitest-junit5.version}</version>
-            </dependency>
-            <!-- For MutantSample. -->
-            <dependency>
-              <groupId>${project.groupId}</groupId>
-              <artifactId>shoal-core</artifactId>
-              <version>${project.version}</version>
-              <type>test-jar</type>
-            </dependency>
-          </dependencies>
-        </plugin>
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>

@@ -11,7 +11,7 @@ run_mutants() { # [--sample[=SEED]] [NAME…]: packages of core, such as placeme
     echo "To draw this sample again: --sample=$seed"
     shift
   fi
-  [ $# -gt 0 ] || set -- serving pipeline residency member models
+  [ $# -gt 0 ] || set -- serving scheduling placement failover lifecycle member models
   for name in "$@"; do
     [ -e "verticles/core/src/main/java/shoal/core/${name//.//}" ] || [ -f "verticles/core/src/main/java/shoal/core/${name//.//}.java" ] ||
       fail "core has no package or class '$name'. Name one as in placement or serving.Engine."
@@ -20,7 +20,7 @@ run_mutants() { # [--sample[=SEED]] [NAME…]: packages of core, such as placeme
   done
   echo "The report will be verticles/core/target/pit-reports/index.html."
   mvn -B -ntp -pl verticles/core -am -DtargetClasses="${targets#,}" -DtargetTests="$tests" -Dthreads="$(getconf _NPROCESSORS_ONLN)" \
-    ${sample[@]+"${sample[@]}"} test-compile pitest:mutationCoverage
+    ${sample[@]+"${sample[@]}"} -Pmutants test-compile
 }
 
 run_family() { # FAMILY: records llama.cpp's results on the family's tiny random model, and holds all kernels to them

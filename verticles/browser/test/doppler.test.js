@@ -129,8 +129,8 @@ test("after a node's prefill too, if the keys are put in Doppler's order", async
   assert.deepEqual(new Set(await types("swarm", "tab")), new Set(["f32"]), "Doppler has no q8_0 to give");
 });
 
-test("a tab reads a prompt for one of an earlier version", async () => {
-  await lab.tamper(taker, lab.asEarlierVersion);
+test("a tab reads a prompt for one that takes it in base64", async () => {
+  await lab.tamper(taker, lab.inBase64);
   const request = { tokens, cacheType: "f32" };
   assert.equal((await taker.run(decodeAfter, ["swarm", "tab", request, LAST_WORD, maxTokens])).text, own);
 });

@@ -302,8 +302,8 @@ export const rationed = (offers, folder = "/peer") => `import("${folder}/peer.js
   };
 })`;
 
-/** For tamper: asks for a prefill as the module of 0.6 does, which takes it in base64. */
-export const asEarlierVersion = (data) => (typeof data === "string" ? data.replace(',"bulk":true', "") : data);
+/** For tamper: asks for a prefill in base64, as a client without the bulk channel does. */
+export const inBase64 = (data) => (typeof data === "string" ? data.replace(',"bulk":true', "") : data);
 
 /** For tamper: flips the last bit of every long message. */
 export function corrupt(data) {

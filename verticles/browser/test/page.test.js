@@ -165,7 +165,7 @@ test("a tab gets a prompt's keys and values layer by layer, as a prefix file has
   assert.deepEqual(await tab.run(read, [tokens, 10_000]), expected);
   await assert.rejects(tab.run(read, [tokens, 0.000_001]), /it would take .*, and this tab 0 s. Read it here/);
   await assert.rejects(tab.run(read, [[1, 99_999], 100_000]), /a token id is 99999/);
-  await lab.tamper(tab, lab.asEarlierVersion);
+  await lab.tamper(tab, lab.inBase64);
   assert.deepEqual(await tab.run(read, [tokens, 10_000]), expected);
   await tab.page.close();
 });

@@ -68,7 +68,7 @@ test("a tab takes a magnet link's file from a tab, and hands it on", async () =>
   assert.equal((await second.stats()).uploaded, file.size);
 });
 
-test("a tab sends no more than its credit, and all to an earlier version, which grants none", async () => {
+test("a tab sends no more than its credit, and all to a peer that grants none", async () => {
   const giver = await seeder(lab.PATIENT);
   const stingy = await taker({ trackers: [], ...lab.PATIENT }, source);
   await tamper(stingy, (data) => (String(data).includes('"credit"') ? '{"type":"credit","bytes":100000}' : data));
@@ -76,10 +76,10 @@ test("a tab sends no more than its credit, and all to an earlier version, which 
   await stingy.begin();
   await stingy.until(({ bytes }) => bytes >= 2 * PIECE);
 
-  const earlier = await taker({ trackers: [], peerExchange: false, ...lab.PATIENT }, source);
-  await tamper(earlier, (data) => (String(data).includes('"credit"') ? undefined : data));
-  await lab.introduce(earlier, giver);
-  await earlier.finish(file);
+  const boundless = await taker({ trackers: [], peerExchange: false, ...lab.PATIENT }, source);
+  await tamper(boundless, (data) => (String(data).includes('"credit"') ? undefined : data));
+  await lab.introduce(boundless, giver);
+  await boundless.finish(file);
   assert.equal((await stingy.stats()).bytes, 2 * PIECE);
   const sockets = () => execFileSync("ss", ["--udp", "--all", "--memory", "--processes"], { encoding: "utf8" });
   await until(() =>

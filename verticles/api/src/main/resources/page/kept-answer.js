@@ -53,7 +53,7 @@ export function releaseLeftOver() {
 export const bySwarm = (answer, signal) =>
   insist(signal, async (patience, onProgress) => {
     const { history, reply, settings } = answer;
-    /** @type {(path: string, body?: object) => Promise<boolean>} false if the machine knows no such thing */
+    /** @type {(path: string, body?: object) => Promise<boolean>} false if the machine has no such answer to fetch */
     const hear = (path, body) =>
       read(
         answer,
@@ -62,7 +62,7 @@ export const bySwarm = (answer, signal) =>
       ).then(
         () => true,
         (failure) => {
-          if (isUnknown(failure) && path.startsWith(PATH)) return false;
+          if (isUnknown(failure) && !body) return false;
           // An error within the stream has ended the answer, and fetching it again would only repeat that.
           if (failure instanceof Refusal && failure.status === 200 && failure.code !== "stopped") answer.setPending();
           throw failure;
@@ -87,9 +87,7 @@ export const bySwarm = (answer, signal) =>
       stream_options: { include_usage: true },
     };
     if (!isUnbegun) answer.setPending({ id, content: reply.content, thought: reply.thought ?? "", settings });
-    // Shoal 0.4 keeps no answers.
-    if (!(await hear(PATH + id, body)))
-      await hear(chats(settings.model) ? "v1/chat/completions" : "v1/completions", body);
+    await hear(PATH + id, body);
   });
 
 /**

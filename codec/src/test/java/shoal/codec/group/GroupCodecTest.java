@@ -58,12 +58,4 @@ class GroupCodecTest {
         }
     }
 
-    @Test
-    void ordersForAllStepsAreThoseThatOlderNodesRead() {
-        assertEquals(
-                0,
-                GroupCodec.write(new GroupMessage.Orders(List.of(GROUP)))
-                        .message()
-                        .get(0));
-    }
 }

@@ -53,7 +53,7 @@ final class EarlierMachinesIT {
 
     @Test
     @Tag("deep")
-    @Tag("third-release")
+    @Tag("earlier-stores")
     void theThirdKeepsItsSwarmSettingsAndModels() throws Exception {
         startOn(EarlierVersion.THIRD);
         assertEquals("nfalnjnj", text(ask(PULLED, "Once", 4, "none")));
@@ -61,7 +61,7 @@ final class EarlierMachinesIT {
 
     @Test
     @Tag("deep")
-    @Tag("fourth-release")
+    @Tag("earlier-stores")
     void theFourthKeepsItsPeopleAdministratorAndAdapterToo() throws Exception {
         startOn(EarlierVersion.FOURTH);
         assertEquals("oh\ufffdiqnfN a\ufffdoh", text(ask(PULLED, "Once upon a time number 0", 8, ANNS_KEY)));
@@ -75,7 +75,7 @@ final class EarlierMachinesIT {
     /** Ben was removed, and Ann's long prompt lies in a kept prefix. Kept answers are only in memory. */
     @Test
     @Tag("deep")
-    @Tag("fifth-release")
+    @Tag("earlier-stores")
     void theFifthKeepsItsRecordsAndPrefixes() throws Exception {
         String ann = "shoal-em5ance8325cbvryj654r4e792zg8fdq";
         String ben = "shoal-3w68tm08gdjwaz9yhmgezd47p1j96xey";
@@ -98,7 +98,7 @@ final class EarlierMachinesIT {
      */
     @Test
     @Tag("deep")
-    @Tag("sixth-release")
+    @Tag("earlier-stores")
     void theSixthKeepsItsCachesWithTheirOwnersAndClearings() throws Exception {
         String ann = "shoal-cfwd11spxbhfx3hb3y9kkagpn94r8t7z";
         String ben = "shoal-bzd056k7gbt9tgdjdxxva8j8z9rm38yd";

@@ -11,12 +11,8 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import shoal.verticles.testbed.Computer;
 
-/** A release whose programs and stores must go on working. .ci/install.sh builds it from the history, into the user's cache. */
+/** A release whose stores must open. .ci/install.sh builds the last one from the history, into the user's cache, for its upgrade. */
 enum EarlierVersion {
-    /** It has profiles only, and speaks {@code shoal/1}. */
-    FIRST("4bd239e"),
-    /** It has {@code up} and {@code join} too, and speaks {@code shoal/2}. */
-    SECOND("4afac4a9"),
     THIRD("6bb8d284"),
     FOURTH("4e0f3369"),
     FIFTH("3a6ba4f2"),
@@ -63,9 +59,6 @@ enum EarlierVersion {
         }
     }
 
-    String profile(String role) {
-        return file("config/" + role + ".json");
-    }
 
     private String file(String name) {
         Path checkout = BrowserPrograms.installedByCi("release-" + commit);

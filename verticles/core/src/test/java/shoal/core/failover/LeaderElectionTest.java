@@ -198,7 +198,7 @@ final class LeaderElectionTest {
 
     @ParameterizedTest
     @CsvSource({"14, false", "15, true"})
-    void aLaterTermOfAnOlderVersionDeposesOnlyAPrimaryThatIsNew(int seconds, boolean stays) {
+    void aLaterTermDeposesOnlyAPrimaryThatIsNew(int seconds, boolean stays) {
         feed(new Input.Begin(true));
         backs('a', SELF, 0, 0);
         run(1000 * seconds);

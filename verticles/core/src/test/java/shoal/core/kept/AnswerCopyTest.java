@@ -46,18 +46,6 @@ final class AnswerCopyTest {
         assertTrue(laptop.has(text -> SimKeepers.CANCELLED.equals(text.end())));
     }
 
-    @Test
-    void aRivalKeepsItsCopyForAWhileIfAnOlderWinnerSendsNone() {
-        desk.repliesBare = true;
-        letBothWrite();
-        desk.feed(new AnswerCopyInput.Ended(SimKeepers.FINISHED));
-        laptop.millisPerByte = 10_000;
-        laptop.moveTo(0);
-        world.run(5);
-        assertTrue(world.writers().isEmpty() && laptop.replica != null);
-        world.run(60);
-        assertNull(laptop.replica);
-    }
 
     @Test
     void theWriterThatHasComeFurtherWins() {

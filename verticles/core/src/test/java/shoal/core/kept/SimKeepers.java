@@ -71,8 +71,6 @@ final class SimKeepers {
         int millisPerByte;
         int tokenMillis = 200;
 
-        /** As Shoal 0.5, it sends no whole answer within a reply. */
-        boolean repliesBare;
 
         @Nullable AnswerCopy replica;
 
@@ -180,12 +178,10 @@ final class SimKeepers {
                 case AnswerCopyEffect.Send send -> send(kept, send);
                 case AnswerCopyEffect.Abandon(long call) -> abandoned.add(call);
                 case AnswerCopyEffect.Respond(AnswerReplicationReply reply) ->
-                    response = repliesBare && reply instanceof AnswerReplicationReply.Whole
-                            ? new AnswerReplicationReply.Whole(null)
-                            : reply;
+                    response = reply;
                 case AnswerCopyEffect.Drop() -> {
                     assertTrue(
-                            FAILED.equals(text.end()) || all.stream().anyMatch(each -> each.repliesBare),
+                            FAILED.equals(text.end()) ,
                             "a copy is lost");
                     forget();
                 }

@@ -156,7 +156,7 @@ class LifecycleOrdersTest {
         ask(4, "guest");
         assertEquals("call b", after(2));
         assertEquals(
-                "Admit(3, null); Refuse(4, no machine that could load guest answers. Is the owner's machine running, and up to date?)",
+                "Admit(3, null); Refuse(4, no machine that could load guest answers. Is the owner's machine running, with the same version of Shoal?)",
                 after(1));
     }
 

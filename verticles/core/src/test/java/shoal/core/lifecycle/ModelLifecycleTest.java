@@ -333,7 +333,7 @@ class ModelLifecycleTest {
     }
 
     @Test
-    void aNameThatAnOlderMachineHasLoadedByItselfIsNotTakenForALackOfMemory() {
+    void aNameThatWaitsForItsWeightsIsNotTakenForALackOfMemory() {
         has(model("a", 10), new Loadable("pirate", "pirate", "", "a", 10, false, false), model("c", 40));
         ask("a");
         assertEquals(

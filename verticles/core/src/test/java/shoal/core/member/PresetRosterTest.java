@@ -46,7 +46,7 @@ final class PresetRosterTest {
     }
 
     @Test
-    void presetsFollowAllThatOlderVersionsRead() {
+    void presetsFollowTheFieldsOfEarlierRosters() {
         TestKey owner = TestKey.create();
         Roster roster = roster(Map.of("b.gguf", PRESET));
         Signed signed = roster.sign(owner);

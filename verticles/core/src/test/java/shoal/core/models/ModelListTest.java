@@ -216,9 +216,8 @@ final class ModelListTest {
                 0, 0, List.of(new DiskReport.Held(root, Bitfield.none(pieces).with(held), 0, 0, 0, 0, "")), List.of());
     }
 
-    /** An older machine drops the bytes after the fields that it knows, and passes the rest on. */
     @Test
-    void anOlderMachineKeepsTheWeightsOfAnAdaptedModelButDoesNotAnswerForIt() {
+    void anAdaptedModelHasItsOwnIdentityAndKeepsItsWeights() {
         var overlays = new Overlays(files(3).weights(), null);
         ModelEntry adapted = ModelEntry.of("tuned", 1, "base", ModelPreset.NONE, files(2).with(overlays));
         assertEquals(adapted, ModelEntry.parse(adapted.toBytes()));

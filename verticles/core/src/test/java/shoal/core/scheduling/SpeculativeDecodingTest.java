@@ -109,7 +109,7 @@ class SpeculativeDecodingTest {
     }
 
     @Test
-    void aDriverOfAnEarlierVersionStillGuesses() {
+    void draftsWithoutSourceOrConfidenceAreVerifiedToo() {
         var asking = new ScriptedStages(8, 8, Drafting.NONE);
         asking.ready(1, 1000);
         asking.warmUp();

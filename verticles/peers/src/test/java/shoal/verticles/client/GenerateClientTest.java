@@ -1,5 +1,13 @@
 package shoal.verticles.client;
 
+import java.nio.charset.StandardCharsets;
+
+import java.util.Arrays;
+
+import shoal.codec.base.LayerRange;
+
+import java.util.concurrent.ConcurrentHashMap;
+
 import shoal.codec.wire.ConnectionFrame;
 
 import shoal.codec.wire.StageEntry;
@@ -57,7 +65,8 @@ class GenerateClientTest {
 
     private final Vertx vertx = Vertx.vertx();
     private final List<QuicEndpoint> endpoints = new ArrayList<>();
-    private final List<String> heard = new CopyOnWriteArrayList<>();
+    private final Map<FrameStream, Integer> resumed = new ConcurrentHashMap<>();
+private final List<String> heard = new CopyOnWriteArrayList<>();
 
     @BeforeAll
     static void openClient() {
@@ -75,7 +84,7 @@ class GenerateClientTest {
         BlockingWait.await(vertx.close());
     }
 
-    /** @param answer to each request. It tells no token's context, so the client has it begin anew and compares. */
+    /** @param answer to each request */
     private Endpoint coordinator(Consumer<FrameStream> answer) {
         return listening(() -> CoordinatorState.SERVING, (stream, frame) -> {
             assertEquals(REQUEST, frame);
@@ -86,9 +95,9 @@ class GenerateClientTest {
     private Endpoint listening(Supplier<CoordinatorState> duty, BiConsumer<FrameStream, Frame> asked) {
         return listening(stream -> stream.onFrame(frame -> {
             switch (frame) {
-                case GenerationFrame.AskWaiting _ -> stream.reset(); // An earlier version does not know the question.
+                case GenerationFrame.AskWaiting _ -> stream.send(new GenerationFrame.Waiting(""));
                 case GenerationFrame.AskState _ -> stream.send(new GenerationFrame.StateReport(Hash256.ZERO, duty.get(), ""));
-                case GenerationFrame.Resume(Progress progress) -> assertEquals(List.of(), progress.tokens());
+                case GenerationFrame.Resume(Progress progress) -> resumed.put(stream, progress.tokens().size());
                 default -> asked.accept(stream, frame);
             }
         }));
@@ -111,15 +120,15 @@ class GenerateClientTest {
         return endpoint.bound();
     }
 
-    private static void tell(FrameStream stream, int... tokens) {
+    private void tell(FrameStream stream, int... tokens) {
         stream.send(new GenerationFrame.GenerationStarted(
-                List.of(1), List.of(new StageEntry(stream.peer().id(), new shoal.codec.base.LayerRange(0, 7)))));
-        for (int token : tokens) {
+                List.of(1), List.of(new StageEntry(stream.peer().id(), new LayerRange(0, 7)))));
+        for (int token : Arrays.copyOfRange(tokens, resumed.get(stream), tokens.length)) {
             stream.send(new GenerationFrame.GeneratedToken(token, " " + token, 0, List.of(), List.of()));
         }
     }
 
-    private static void tellAll(FrameStream stream, int... tokens) {
+    private void tellAll(FrameStream stream, int... tokens) {
         tell(stream, tokens);
         stream.send(new GenerationFrame.GenerationDone(StopReason.LENGTH, "", 1, 2, true));
         stream.end();
@@ -178,13 +187,12 @@ class GenerateClientTest {
     }
 
     @Test
-    void theModelsRecommendationsAreAskedForAndAnOlderCoordinatorHasNone() {
+    void theModelsRecommendationsAreAskedFor() {
         var recommended =
                 new SamplingValues(Map.of(SamplingValues.Setting.TEMP, 0.5f, SamplingValues.Setting.TOP_K, 20f));
         assertEquals(
                 new Sampling(0.5f, 0, 1, 0, 0),
                 samplingSent(stream -> stream.send(new GenerationFrame.SamplingDefaults(recommended))));
-        assertEquals(Sampling.GREEDY, samplingSent(FrameStream::reset));
     }
 
     private Sampling samplingSent(Consumer<FrameStream> askedForDefaults) {
@@ -214,14 +222,20 @@ class GenerateClientTest {
         assertWhole(ask(first, second));
     }
 
-    /** Such as one of another model. */
     @Test
-    void whoSaysSomethingElseIsNotBelieved() {
+    void oneOfAnotherModelIsNotAskedToGoOn() {
         Endpoint first = steppingDown();
-        Endpoint other = coordinator(stream -> tellAll(stream, 10, 11, 12, 99, 14, 15, 16, 17));
-        Endpoint shorter = coordinator(stream -> tellAll(stream, 10, 11));
+        Endpoint other = listening(stream -> stream.onFrame(frame -> {
+            if (frame instanceof GenerationFrame.AskState) {
+                Hash256 model = Hash256.of("x".repeat(Hash256.SIZE_BYTES).getBytes(StandardCharsets.US_ASCII));
+                stream.send(new GenerationFrame.StateReport(model, CoordinatorState.SERVING, ""));
+            } else {
+                heard.add(frame.toString());
+            }
+        }));
         Endpoint right = coordinator(stream -> tellAll(stream, upTo(20)));
-        assertWhole(ask(first, other, shorter, right));
+
+        assertWhole(ask(first, other, right));
     }
 
     /** The way to one may be made only when another one has told all. */

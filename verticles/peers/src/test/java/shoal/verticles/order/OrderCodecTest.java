@@ -26,7 +26,6 @@ class OrderCodecTest {
             {"order":"capacities","types":["Q4_K"]} | {"machines":[{"host":"h","memory_bytes":8,"gpu_bytes":0,"gpu_speedup":1.0,"cores":2,"threads":1,"speeds":{"Q4_K":5},"round_trip_nanos":7,"name":"a"}],"absent":["b"]}
             {"order":"header","model":"m"} | {"path":""}
             {"order":"invite","right":"ASK","seconds":60,"uses":1,"may_coordinate":false} | {"code":"sh1-a","id":"01","may_coordinate":false}
-            {"order":"invite","right":"COMPUTE","seconds":60,"uses":1} | {"code":"sh1-a"}
             {"order":"withdraw","tickets":["01"]} | {}
             {"order":"remove","member":"b"} | {"name":"b"}
             {"order":"appoint","member":"b"} | {"name":"b"}
@@ -54,9 +53,7 @@ class OrderCodecTest {
             {"order":"leave"} | {}
             {"order":"standing"} | {}
             {"order":"capacity","types":[]} | {"host":"h","memory_bytes":8,"gpu_bytes":0,"gpu_speedup":1.0,"cores":2,"threads":1,"speeds":{}}
-            {"order":"people","lists":[]} | {"lists":["AA=="]}
-            {"order":"people","usage":"AA=="} | {"usage":"AQ=="}
-            {"order":"people","ticket":"t","device":"d","lists":[]} | {"key":"k","name":"Ann","lists":[]}
+            {"order":"redeem-link","ticket":"t","device":"d","people":"p"} | {"key":"k","name":"Ann","people":"q"}
             {"order":"entrance","address":"","port":0,"number":0,"secure_port":0,"named":"","wish":"w"} | {"order":"entrance","address":"10.0.0.1","port":80,"number":1,"secure_port":443,"named":"","signs":{"generation":1,"made":2,"fingerprint":"f"},"granted":"g"}
             """)
     void aMembersOrderAndItsReplyKeepTheirBytes(String question, String answer) {
@@ -76,7 +73,7 @@ class OrderCodecTest {
     }
 
     @Test
-    void whatAnOlderMachineLeavesOutIsEmpty() {
+    void whatAReplyLeavesOutIsEmpty() {
         var member = new Reply.Member("a", "", false, "", false, "", null, null, null);
         assertEquals(
                 new Reply.Status(

@@ -139,7 +139,7 @@ class QuicEndpointTest {
     void anotherVersionIsToldApart() {
         QuicEndpoint server = open("127.0.0.1", Role.RENDEZVOUS, "llama", null, "shoal/99");
         QuicEndpoint client = open("127.0.0.1", Role.NODE, "llama", null, Protocol.CURRENT);
-        refused(ErrorCode.VERSION, "speaks shoal/99", client.connect(server.bound()));
+        refused(ErrorCode.VERSION, "install the same on both", client.connect(server.bound()));
     }
 
     @Test

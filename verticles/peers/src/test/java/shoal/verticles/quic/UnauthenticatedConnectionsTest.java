@@ -153,7 +153,7 @@ final class UnauthenticatedConnectionsTest {
     /** It takes the real time of a slow start. */
     @Test
     @Tag("deep")
-    @Tag("first-releases")
+    @Tag("members")
     void aPeerThatStartsSlowlyKeepsItsPlaceForAWhile() {
         QuicEndpoint owner = owner(LONG);
         try (var crowd = new Crowd("127.0.0.1", owner.bound().port())) {

@@ -274,7 +274,7 @@ class PipelineStageTest {
     }
 
     @Test
-    void anOlderNodeThatTakesOverIsNotSentRowsInTheFormerEncoding() {
+    void aNodeThatTakesOverInAnotherEncodingIsNotSentRowsInTheFormer() {
         try (StageLoop loop = new StageLoop(tokenizer, OPEN, ActivationType.F16_SCALED, 1000, 0)) {
             loop.submit(1, tokens(PROMPTS.getFirst()), sampling(0));
             while (loop.said.get(1L).size() < 3) {

@@ -168,7 +168,7 @@ final class StageLoop implements AutoCloseable {
             stages[stage].close();
             Result.HeldCopies held = shelves[stage].held(7, layers.get(stage), _ -> true);
             stages[stage] = fresh(stage);
-            copies.put(stage, new CopiedPages(held.positions(), 1));
+            copies.put(stage, new CopiedPages(held.positions(), 0));
         }
         join(copies.keySet(), copies);
     }

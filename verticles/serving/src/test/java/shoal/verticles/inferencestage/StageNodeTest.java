@@ -249,12 +249,6 @@ class StageNodeTest {
         assertInstanceOf(BatchFrame.TokensSampled.class, compute(0, 2, 5));
     }
 
-    @Test
-    void anOlderCoordinatorNamesNoSendersAndItsStagesWork() throws Exception {
-        first.join(Epoch.FIRST, null);
-        last.join(Epoch.FIRST, null);
-        assertInstanceOf(BatchFrame.TokensSampled.class, compute(0, 2, 5));
-    }
 
     @Test
     void lateWorkOfAReplacedStageIsDroppedWithoutARefusal() throws Exception {

@@ -164,7 +164,7 @@ public final class CoordinatorProxyServer {
                     }
                 }
                 case ConnectionFrame.Refused _ -> stream.reset();
-                default -> stream.refuse(ErrorCode.UNSUPPORTED, "a door takes requests, not " + frame.type());
+                default -> stream.refuse(ErrorCode.UNSUPPORTED, "a proxy stream takes requests, not " + frame.type());
             }
         });
     }

@@ -46,8 +46,7 @@ import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Writes and reads the jobs and their news that travel in {@link ProxyFrame.ProxiedMessage}. docs/internals/PROTOCOL.md has the fields. A reader skips
- * what follows the fields that it knows.
+ * Writes and reads the jobs and their news that travel in {@link ProxyFrame.ProxiedMessage}. docs/internals/PROTOCOL.md has the fields.
  */
 final class ProxyMessageCodec {
     private static final int MAX_TEXT = ProxyFrame.ProxiedMessage.MAX_BYTES;
@@ -145,10 +144,7 @@ final class ProxyMessageCodec {
                         prompt.ids().stream().distinct().toList(),
                         id -> out.putVarint(id)
                                 .putSizedBytes(prompt.vocabulary().apply(id)));
-                putList(warnings, warning -> out.putText(warning.code()).putText(warning.message()));
-                if (warnings.stream().anyMatch(warning -> warning.keptMessages() > 0)) {
-                    warnings.forEach(warning -> out.putVarint(warning.keptMessages()));
-                }
+                putList(warnings, this::put);
             }
             case JobMessage.PromptTooLong(int tokens, int context) ->
                 begin(Kind.TOO_LONG).putVarint(tokens).putVarint(context);
@@ -173,9 +169,7 @@ final class ProxyMessageCodec {
                 putLogprobs(piece.logprobs());
                 piece.token().write(out);
                 piece.provenance().write(out);
-                if (piece.cachedTokens() >= 0) {
-                    out.putVarint(piece.cachedTokens());
-                }
+                out.putVarint(piece.cachedTokens() + 1L);
             }
             case JobMessage.GenerationEvent.Ended end -> put(end);
             case JobMessage.GenerationEvent.Failed(ErrorCode code, String why) ->
@@ -186,9 +180,7 @@ final class ProxyMessageCodec {
                         vectors,
                         vector -> out.putVarint(vector.length).putBytes(Frame.floats(vector, 0, vector.length)));
                 out.putVarint(tokens);
-                if (!warnings.isEmpty()) {
-                    putList(warnings, warning -> out.putText(warning.code()).putText(warning.message()));
-                }
+                putList(warnings, this::put);
             }
             default ->
                 throw new IllegalArgumentException(message.getClass().getSimpleName() + " does not leave the process");
@@ -221,7 +213,11 @@ final class ProxyMessageCodec {
         });
     }
 
-    private void put(JobMessage.Prompt prompt) {
+    private void put(JobMessage.Warning warning) {
+out.putText(warning.code()).putText(warning.message()).putVarint(warning.keptMessages());
+}
+
+private void put(JobMessage.Prompt prompt) {
         switch (prompt) {
             case JobMessage.Prompt.Text(String text) -> out.putByte(0).putText(text);
             case JobMessage.Prompt.Tokens(List<Integer> ids) -> {
@@ -309,7 +305,7 @@ final class ProxyMessageCodec {
     static Addressed readJob(Frame frame, String id) {
         return read(frame, id, reader -> {
             if (!(reader.message() instanceof JobMessage.Job job)) {
-                throw new MalformedException("a door's first message is a job");
+                throw new MalformedException("a proxy stream's first message is a job");
             }
             String model = reader.shortText();
             String user = job instanceof JobMessage.Embed ? reader.shortText() : job.user();
@@ -324,12 +320,12 @@ final class ProxyMessageCodec {
 
     private static <T> T read(Frame frame, String job, Function<Reader, T> fields) {
         if (!(frame instanceof ProxyFrame.ProxiedMessage(ByteBuffer bytes))) {
-            throw new MalformedException("a door takes messages here, not " + frame.type());
+            throw new MalformedException("a proxy stream takes messages here, not " + frame.type());
         }
         try {
             return fields.apply(new Reader(new ByteCursor(bytes), job));
         } catch (IllegalArgumentException | JacksonException wrong) {
-            throw new MalformedException("a door's message: " + wrong.getMessage(), wrong);
+            throw new MalformedException("a proxied message: " + wrong.getMessage(), wrong);
         }
     }
 
@@ -352,9 +348,7 @@ final class ProxyMessageCodec {
                     new JobMessage.GenerationAccepted(
                             text(),
                             tokenized(),
-                            list(() -> new JobMessage.Warning(text(), text())).stream()
-                                    .map(warning -> warning.keeping(number()))
-                                    .toList());
+                            list(this::warning));
                 case TOO_LONG -> new JobMessage.PromptTooLong(number(), number());
                 case BAD_REQUEST -> new JobMessage.BadRequest(text());
                 case PREFILLING ->
@@ -363,16 +357,20 @@ final class ProxyMessageCodec {
                 case SCORES -> new JobMessage.GenerationEvent.PromptScored(list(this::logprobs));
                 case PIECE ->
                     new JobMessage.GenerationEvent.Token(
-                            list(this::event), logprobs(), ChosenToken.read(in), Provenance.read(in), number());
+                            list(this::event), logprobs(), ChosenToken.read(in), Provenance.read(in), number() - 1);
                 case ENDED -> ended();
                 case BROKEN -> new JobMessage.GenerationEvent.Failed(ErrorCode.ofNumber(number()), text());
                 case EMBEDDED ->
                     new JobMessage.Embedded(
-                            list(this::vector), number(), list(() -> new JobMessage.Warning(text(), text())));
+                            list(this::vector), number(), list(this::warning));
             };
         }
 
-        private JobMessage generation() {
+        private JobMessage.Warning warning() {
+return new JobMessage.Warning(text(), text()).keeping(number());
+}
+
+private JobMessage generation() {
             return new JobMessage.StartGeneration(
                     job,
                     prompt(),

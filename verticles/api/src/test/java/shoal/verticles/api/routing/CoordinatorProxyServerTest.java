@@ -1,5 +1,9 @@
 package shoal.verticles.api.routing;
 
+import java.util.Set;
+
+import shoal.codec.wire.PeerInfo;
+
 import shoal.codec.wire.ProxyFrame;
 
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
@@ -105,8 +109,7 @@ class CoordinatorProxyServerTest {
                         right,
                         "isTrusted",
                         true,
-                        "has",
-                        true,
+                        "info", new PeerInfo(Set.of(StreamKind.MEMBERS), right, false, false),
                         "isCoordinatorOf",
                         right == Right.COORDINATE,
                         "id",
@@ -180,7 +183,7 @@ class CoordinatorProxyServerTest {
         assertInstanceOf(JobMessage.BadRequest.class, await(embed(server, "ben", 90_000)));
 
         computing.complete(new JobMessage.Embedded(List.of(new float[] {1}), 1, List.of()));
-        assertInstanceOf(JobMessage.Embedded.class, await(first));
+        assertInstanceOf(JobMessage.Embedded.class, await(first), first::toString);
         embed(server, "ben", 60_000);
         assertNotNull(assertDoesNotThrow(() -> held.poll(60, TimeUnit.SECONDS)));
     }

@@ -53,6 +53,9 @@ class ProxyMessageCodecTest {
         List<?> conversation = List.of(Map.of("role", "user", "content", "🐟", "weight", 1.0, "turn", 1));
         return List.of(
                 job(new JobMessage.Prompt.Text("Once")),
+new JobMessage.Embedded(List.of(), 1, List.of()),
+new JobMessage.Embedded(List.of(), 1, List.of(new JobMessage.Warning("code", "text").keeping(2))),
+new JobMessage.GenerationEvent.Token(List.of(), List.of(), new ChosenToken(5, -1, List.of(), SamplingState.START), Provenance.NONE, -1),
                 job(new JobMessage.Prompt.Tokens(List.of(1, 2))),
                 job(new JobMessage.Prompt.Gap("a", "b", List.of(new JobMessage.Prompt.Gap.Excerpt("c", "d")))),
                 job(new JobMessage.Prompt.Chat(
